@@ -109,7 +109,7 @@ pub trait Backend: Send + Sync {
     /// Lists the namespace's nodes and accounts without querying any node.
     fn inventory(&self) -> anyhow::Result<Inventory>;
 
-    /// Reads the namespace, and queries all of its nodes and bridge agents (relayers) concurrently.
+    /// Reads the namespace, and queries all of its nodes and bridge agents concurrently.
     fn observe(&self) -> Pending<'_, Observation>;
 
     /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects. The result

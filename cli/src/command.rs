@@ -12,8 +12,8 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, members, proof, recover,
-    state, store, token, vote,
+    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, link, lock_out, members, proof,
+    recover, state, store, token, vote,
 };
 
 /// The pause between two queries of `status --watch`.
@@ -109,6 +109,9 @@ pub enum Command<P: Program> {
     /// Prove a transaction to somebody who has no node, or check such a proof
     #[command(subcommand)]
     Proof(proof::Command),
+    /// Exchange messages with another group, also of another consortium
+    #[command(subcommand)]
+    Link(link::Command<P::FoundingOptions>),
     /// Move the state of another chain or group into a new group
     #[command(subcommand)]
     State(state::Command),
@@ -186,6 +189,29 @@ impl<P: Program> Command<P> {
             Self::Proof(proof::Command::Checkpoint(args)) => {
                 Box::pin(proof::checkpoint(open(Selection::Namespace).await?, args, format)).await
             }
+            Self::Link(link::Command::Offer(args)) => {
+                Box::pin(link::offer(open(Selection::Namespace).await?, args, format)).await
+            }
+            Self::Link(link::Command::Open { args, common }) => {
+                Box::pin(link::open(
+                    open(Selection::Founding(common)).await?,
+                    args,
+                    common,
+                    format,
+                ))
+                .await
+            }
+            Self::Link(link::Command::Close { args, common }) => {
+                Box::pin(link::close(
+                    open(Selection::Founding(common)).await?,
+                    args,
+                    common,
+                    format,
+                ))
+                .await
+            }
+            Self::Link(link::Command::Account(args)) => Box::pin(link::account(args, format)).await,
+            Self::Link(link::Command::Relay(args)) => Box::pin(link::relay(args)).await,
             Self::State(state::Command::Convert(args)) => state::convert(args, format).await,
             Self::State(state::Command::Export(args)) => {
                 state::export(&*open(Selection::Namespace).await?, args, format).await

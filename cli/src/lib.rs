@@ -33,6 +33,7 @@
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
 //! - `lock_out` replaces an agency's keys after a break-in, and `revocation` has the steps that it shares with `token`.
 //! - `import` generates manifests and snapshots from FISCO's node folders, and accounts from other nodes' genesis files.
+//! - `link` opens links to other groups, and relays their messages.
 //! - `proof` writes and verifies proofs of transactions for people who have no node.
 //! - `lifecycle` has the shared parts of `restart` and `stop`.
 //! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
@@ -67,6 +68,7 @@ mod key_file;
 pub mod ledger;
 pub mod lifecycle;
 mod lifetime;
+pub mod link;
 pub mod lock_out;
 pub mod logs;
 pub mod manual;

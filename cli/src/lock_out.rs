@@ -269,6 +269,12 @@ fn own_steps(
             ));
         }
     }
+    if applied.relayers().any(|(_, it)| it.agency == name.as_str()) {
+        steps.push(
+            "Replace the keys of your relayers, and their credentials for other groups (docs/guides/break-in.md)."
+                .to_owned(),
+        );
+    }
     steps.push(format!(
         "The intruder can have given rights to accounts of his own. In each group, check your lists for send and deploy ({}), and the \
          managers of your contracts.",

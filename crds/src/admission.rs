@@ -146,7 +146,7 @@ const BRIDGES: DeletionGuard = DeletionGuard {
 };
 
 /// The admission policy that refuses an update which removes `spec.contracts` from a Bridge. Removing the field would
-/// stop the bridge agents (relayers), and would disable both the deletion protection ([`BRIDGES`]) and the immutability
+/// stop the bridge agents, and would disable both the deletion protection ([`BRIDGES`]) and the immutability
 /// rules of a deployed Bridge.
 const CONTRACTS: DeletionGuard = DeletionGuard {
     name: "deployed-contracts",

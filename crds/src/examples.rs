@@ -191,8 +191,8 @@ pub fn bridge() -> Bridge {
     let spec = BridgeSpec {
         group: "group-1".into(),
         foreign: ForeignChain {
-            chain_id: Some(1),
-            endpoints_secret_name: Some("ethereum".into()),
+            chain_id: 1,
+            endpoints_secret_name: "ethereum".into(),
             ..ForeignChain::default()
         },
         token: BridgeToken {

@@ -182,7 +182,7 @@ func TestEveryAlertIsSeenToFire(t *testing.T) {
 		}
 	}
 	fired := map[string]bool{}
-	for _, file := range []string{"alerts.yaml", "bridges.yaml", "certificates.yaml", "stores.yaml"} {
+	for _, file := range []string{"alerts.yaml", "bridges.yaml", "certificates.yaml", "links.yaml", "stores.yaml"} {
 		if err := yaml.Unmarshal(readFile(t, inRoot("deploy/monitoring/tests", file)), &tests); err != nil {
 			t.Fatal(err)
 		}

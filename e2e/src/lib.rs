@@ -38,6 +38,7 @@ mod times;
 #[path = "../../operator/src/tls_provider.rs"]
 pub mod tls_provider;
 pub mod token;
+pub mod trade;
 mod wait;
 
 pub use account::{Account, SmChain};

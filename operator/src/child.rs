@@ -19,7 +19,7 @@ use crate::names;
 /// a pod needs comes before its StatefulSet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum ChildKind {
-    /// The service account that the pod of a node or bridge agent (relayer) runs as.
+    /// The service account that the pod of a node or bridge agent runs as.
     ServiceAccount,
     /// Lets the shared web console read the namespace.
     RoleBinding,

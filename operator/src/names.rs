@@ -48,7 +48,7 @@ pub mod label {
     /// The label that users set to `true` on application pods, to let them reach the RPC, channel and metrics ports of
     /// the nodes in their namespace.
     pub const CLIENT: &str = "althing.dev/client";
-    /// The label on a user's Secret or ServiceAccount that names who may use it: `node.NAME`, `bridge.NAME`, or
+    /// The label on a user's Secret or ServiceAccount that names who may use it: `node.NAME`, `group.NAME`, `bridge.NAME`, or
     /// `agency.NAME` for all nodes of an Agency.
     pub const SECRET_OF: &str = "althing.dev/secret-of";
     /// The label that is `true` on irreplaceable objects, which an admission policy protects from deletion.
@@ -59,6 +59,8 @@ pub mod label {
     pub const ALTHING_NODE: &str = "althing-node";
     /// The value of the [`NAME`] label on the pods of bridge agents.
     pub const ALTHING_BRIDGE: &str = "althing-bridge";
+    /// The value of the [`NAME`] label on the pods of relayers.
+    pub const ALTHING_RELAYER: &str = "althing-relayer";
     /// The value of [`NAME`] on the pods of a signer.
     pub const ALTHING_SIGNER: &str = althing_signer_types::PROGRAM;
     /// The value of the [`NAME`] label on backup pods.
@@ -200,16 +202,24 @@ pub fn node_of_pod(pod: &str) -> Option<NodeName> {
 }
 
 /// Returns the name of a bridge agent's StatefulSet, ServiceAccount, ConfigMap and NetworkPolicy.
-///
-/// A long name is truncated and made unique with a hash, because a StatefulSet's name and revision must fit into one
-/// label value.
 pub fn agent(agent: &AgentName) -> String {
-    let both = format!("{}-{}", agent.bridge(), agent.agency());
+    of_pair(agent.bridge(), agent.agency()) + "-agent"
+}
+
+/// Returns the name of all objects of the relayer for a group's link to the chain `peer`.
+pub fn relayer(group: &GroupName, peer: u64) -> String {
+    of_pair(group, peer) + "-relay"
+}
+
+/// Joins two names. A long result is truncated and made unique with a hash, because a StatefulSet's name and revision must
+/// fit into one label value.
+fn of_pair(first: impl std::fmt::Display, second: impl std::fmt::Display) -> String {
+    let both = format!("{first}-{second}");
     if both.len() <= 46 {
-        return format!("{both}-agent");
+        return both;
     }
-    let hash = format!("{:x}", alloy_primitives::keccak256(agent.as_str()));
-    format!("{both:.37}-{hash:.8}-agent")
+    let hash = format!("{:x}", alloy_primitives::keccak256(format!("{first}.{second}")));
+    format!("{both:.37}-{hash:.8}")
 }
 
 /// Returns the name of a bridge agent's pod.
@@ -283,6 +293,8 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::Channel(name) => format!("{name}-channel-key"),
         Identity::Agent(name) => format!("{name}-agent-key"),
         Identity::Signer(name) => format!("{}-key", signer(name)),
+        Identity::Relayer(name) => format!("{name}.relayer-key"),
+        Identity::SmRelayer(name) => format!("{name}.sm-relayer-key"),
     }
 }
 
@@ -330,7 +342,12 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
         Identity::ReplacementCa(key) => Some(format!("{}-ca.{}", key.agency(), key.number())),
-        Identity::Governance(_) | Identity::ReplacementGovernance(_) | Identity::Agent(_) | Identity::Signer(_) => None,
+        Identity::Governance(_)
+        | Identity::ReplacementGovernance(_)
+        | Identity::Agent(_)
+        | Identity::Signer(_)
+        | Identity::Relayer(_)
+        | Identity::SmRelayer(_) => None,
         Identity::Sdk(name) => Some(format!("{name}-sdk")),
         Identity::Admin(name) => Some(format!("{name}-admin")),
         Identity::Node(name) => Some(format!("{name}-certificate")),

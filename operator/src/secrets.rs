@@ -66,7 +66,7 @@ fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<Strin
     }
 }
 
-/// Returns this namespace's bridge agents (relayers) in a Bridge's status, each with its account. This includes those
+/// Returns this namespace's bridge agents in a Bridge's status, each with its account. This includes those
 /// whose agency was removed from `spec.signers` but not yet from the bridge's contracts.
 fn agents_in_status<'a>(
     manifests: &'a NamespaceManifests,

@@ -76,7 +76,7 @@ spec:
                 type: array
               contracts:
                 description: |-
-                  The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent (relayer) runs
+                  The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent runs
                   until they are set.
                 nullable: true
                 properties:
@@ -90,7 +90,7 @@ spec:
                     type: string
                   founding:
                     description: |-
-                      The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
+                      The initial owners of the bridge's contracts that this agency trusts. Bridge agents refuse contracts
                       that were deployed with a lower threshold or with any other owner. It defaults to the owners in `signers` and to
                       `threshold`, so set it before you replace an initial owner or raise the threshold.
                     nullable: true
@@ -129,13 +129,10 @@ spec:
                 description: The other chain of the bridge, on which the original token is locked.
                 properties:
                   chainId:
-                    description: |-
-                      The chain id that every JSON-RPC endpoint of the foreign chain must report. If `group` is set, it defaults to
-                      that group's.
+                    description: The chain id that every JSON-RPC endpoint of the foreign chain must report.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
-                    nullable: true
                     type: integer
                   endpointsSecretName:
                     description: |-
@@ -143,13 +140,12 @@ spec:
                       `althing.dev/secret-of` with the value `bridge.NAME`. `althing up` reads it from the manifests.
                     maxLength: 253
                     minLength: 1
-                    nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   finality:
-                    description: |-
-                      The rule by which a block of the foreign chain counts as final. Defaults to the tag `Finalized`. The blocks of a
-                      group are final immediately.
+                    description: >-
+                      The rule by which a block of the foreign chain counts as final. Defaults to the
+                      tag `Finalized`.
                     nullable: true
                     properties:
                       depth:
@@ -172,21 +168,10 @@ spec:
                     x-kubernetes-validations:
                     - message: exactly one of tag and depth must be given
                       rule: has(self.tag) != has(self.depth)
-                  group:
-                    description: |-
-                      The name of another Group in this namespace that serves as the bridge's foreign chain. Every signing agency that
-                      is managed in this namespace must have a node in it. Mutually exclusive with `endpointsSecretName`.
-                    maxLength: 40
-                    minLength: 1
-                    nullable: true
-                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                    type: string
+                required:
+                - chainId
+                - endpointsSecretName
                 type: object
-                x-kubernetes-validations:
-                - message: exactly one of endpointsSecretName and group must be given
-                  rule: has(self.endpointsSecretName) != has(self.group)
-                - message: endpointsSecretName needs chainId, against which every endpoint is checked
-                  rule: has(self.group) || has(self.chainId)
               group:
                 description: |-
                   The name of the Group in this namespace that has the wrapped token. No agency may be able to fork it or to decide
@@ -220,7 +205,7 @@ spec:
                   minimum:
                     description: |-
                       The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the gas
-                      of the bridge agents (relayers).
+                      of the bridge agents.
                     maxLength: 38
                     minLength: 1
                     pattern: ^[1-9][0-9]{0,37}$
@@ -252,7 +237,7 @@ spec:
                   properties:
                     account:
                       description: |-
-                        The account of the agency's bridge agent (relayer), from `status.signers` of that agency's own Bridge. Required
+                        The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required
                         for an agency that is managed elsewhere. If set for an agency of this namespace, it must match the agent's key.
                       maxLength: 42
                       minLength: 42
@@ -268,7 +253,7 @@ spec:
                     endpointsSecretName:
                       description: |-
                         The name of a Secret that overrides `foreign.endpointsSecretName` for this agency, if it is managed in this
-                        namespace. Use it so that the bridge agents (relayers) do not all trust the same JSON-RPC provider.
+                        namespace. Use it so that the bridge agents do not all trust the same JSON-RPC provider.
                       maxLength: 253
                       minLength: 1
                       nullable: true
@@ -352,10 +337,8 @@ spec:
               rule: self.threshold <= size(self.signers)
             - message: "spec.threshold: more than half of spec.signers"
               rule: 2 * self.threshold > size(self.signers)
-            - message: "spec.foreign.group: another group than spec.group"
-              rule: "!has(self.foreign.group) || self.foreign.group != self.group"
             - message: "spec.group, spec.token and the foreign chain are immutable while spec.contracts is set: the contracts were deployed for them"
-              rule: "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group && self.token == oldSelf.token && has(self.foreign.group) == has(oldSelf.foreign.group) && (!has(self.foreign.group) || self.foreign.group == oldSelf.foreign.group) && (!has(self.foreign.chainId) || !has(oldSelf.foreign.chainId) || self.foreign.chainId == oldSelf.foreign.chainId))"
+              rule: "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group && self.token == oldSelf.token && self.foreign.chainId == oldSelf.foreign.chainId)"
           status:
             default:
               observedGeneration: 0
@@ -367,7 +350,7 @@ spec:
               conditions:
                 description: |-
                   The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
-                  a bridge agent (relayer) is working but reports a fault outside itself.
+                  a bridge agent is working but reports a fault outside itself.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -426,14 +409,14 @@ spec:
               signers:
                 description: The bridge's signing agencies whose accounts are known.
                 items:
-                  description: |-
-                    An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent
-                    (relayer).
+                  description: >-
+                    An agency that signs a bridge's transfers and, if it is managed in this
+                    namespace, the state of its bridge agent.
                   properties:
                     account:
                       description: >-
-                        The account with which the agency's bridge agent (relayer) signs transfers and
-                        pays for gas on both chains.
+                        The account with which the agency's bridge agent signs transfers and pays for
+                        gas on both chains.
                       maxLength: 42
                       type: string
                     agency:
@@ -441,13 +424,13 @@ spec:
                       maxLength: 40
                       type: string
                     message:
-                      description: A description of the problem of the bridge agent (relayer), and how to fix it.
+                      description: A description of the problem of the bridge agent, and how to fix it.
                       maxLength: 2048
                       nullable: true
                       type: string
                     reason:
                       description: |-
-                        The state of the agency's bridge agent (relayer), if it belongs to this namespace: `Done` while it works,
+                        The state of the agency's bridge agent, if it belongs to this namespace: `Done` while it works,
                         otherwise a condition reason that names the problem.
                       maxLength: 63
                       nullable: true

@@ -154,6 +154,61 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  links:
+                    description: |-
+                      The desired links to other groups, over which contracts exchange messages. `althing link open` writes this field, and
+                      people always cast the votes. Requires a committee, and PBFT or Aura.
+                    items:
+                      description: This group's end of a link to another group, its peer.
+                      properties:
+                        chainId:
+                          description: The peer's EVM chain id, by which contracts address it.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        change:
+                          description: "The number of this change: the count of votes that have changed this link, plus one. The first change has the number 1."
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        generation:
+                          description: >-
+                            A number that both ends must share, 1 at first. Raising it abandons all
+                            messages that have not been executed.
+                          format: int32
+                          maximum: 1000000.0
+                          minimum: 1.0
+                          type: integer
+                        offer:
+                          description: >-
+                            The text that `althing link offer` has written for the peer. It names the
+                            peer's genesis and sealers.
+                          maxLength: 260
+                          minLength: 4
+                          pattern: ^v1\.[0-9a-f]+$
+                          type: string
+                        trustDays:
+                          description: >-
+                            For how many days after the peer's newest announcement its sealers are
+                            believed. 0 closes the link.
+                          format: int32
+                          maximum: 365.0
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - chainId
+                      - change
+                      - generation
+                      - offer
+                      - trustDays
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - chainId
+                    x-kubernetes-list-type: map
                   members:
                     description: >-
                       The desired roles of nodes. Use an entry to add a node to the group, change its
@@ -329,7 +384,7 @@ spec:
                             Any other changes, in the notation of the governance contract: the change's number, its subject and its value.
                             Examples are `1 frozen 0x… true`, `2 threshold 66` and `1 configuration tx_count_limit 2000`.
                           items:
-                            maxLength: 256
+                            maxLength: 320
                             minLength: 1
                             type: string
                           maxItems: 128
@@ -964,6 +1019,46 @@ spec:
                     format: date-time
                     nullable: true
                     type: string
+                  relayers:
+                    description: The relayers to run for the group's links to other groups.
+                    items:
+                      description: >-
+                        A relayer that the operator runs for one of the group's links, in both
+                        directions. It keeps no data.
+                      properties:
+                        agency:
+                          description: >-
+                            The Agency of this namespace whose nodes the relayer uses, and for which its
+                            keys are generated.
+                          maxLength: 40
+                          minLength: 1
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        chainId:
+                          description: The EVM chain id of the link's peer.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        endpointsSecretName:
+                          description: |-
+                            The Secret whose key `urls` lists nodes of the peer, one on each line. If they require it, it also has a `token`, or
+                            `ca.crt`, `sdk.crt` and `sdk.key`. On Kubernetes it needs the label `althing.dev/secret-of` with the value `group.NAME`.
+                            Omit it if the peer is a Group of this namespace in which the agency has a node.
+                          maxLength: 253
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - agency
+                      - chainId
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - chainId
+                    x-kubernetes-list-type: map
                   service:
                     description: |-
                       Creates the Service `GROUP-rpc`, which gives JSON-RPC clients and FISCO BCOS SDKs a single address for the nodes
@@ -1288,6 +1383,32 @@ spec:
                 format: int32
                 nullable: true
                 type: integer
+              relayers:
+                description: The accounts of the relayers in `spec.local.relayers`.
+                items:
+                  description: >-
+                    The accounts with which a relayer sends. A group that restricts sending must
+                    admit the one of its edition.
+                  properties:
+                    account:
+                      description: The account in a group with standard cryptography.
+                      maxLength: 42
+                      type: string
+                    chainId:
+                      description: The EVM chain id of the link's peer.
+                      format: int64
+                      type: integer
+                    smAccount:
+                      description: The account in a group with SM cryptography.
+                      maxLength: 42
+                      type: string
+                  required:
+                  - account
+                  - chainId
+                  - smAccount
+                  type: object
+                maxItems: 32
+                type: array
               requests:
                 description: |-
                   The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.

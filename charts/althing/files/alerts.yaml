@@ -355,6 +355,31 @@ groups:
           summary: "{{ $value }} sealers of group {{ $labels.group }} of {{ $labels.consortium }} use one database server"
           description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/reference/alerts.md#althingsealerssharestore"
 
+  - name: althing-links
+    rules:
+      - alert: AlthingLinkStopped
+        expr: |
+          max by (namespace, group, peer_chain_id) (althing_link_frozen) == 1
+          or max by (namespace, group, peer_chain_id) (althing_link_expiry_seconds) < time()
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          reason: LinkStopped
+          summary: "The link of group {{ $labels.group }} in {{ $labels.namespace }} to chain {{ $labels.peer_chain_id }} is frozen or has expired"
+          description: "No message arrives until the committee votes. `kubectl althing doctor -n {{ $labels.namespace }}` has the details. See docs/reference/alerts.md#althinglinkstopped"
+      - alert: AlthingLinkNotRelayed
+        expr: |
+          time() - max by (namespace, group, peer_chain_id) (althing_link_backlog_since_seconds > 0) > 300
+          or time() - max by (namespace, group, peer_chain_id) (althing_link_renewed_seconds) > 2 * 86400
+          or max by (namespace, group, peer_chain_id) (althing_link_expiry_seconds + althing_link_renewed_seconds) / 2 < time()
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          reason: LinkNotRelayed
+          summary: "The link of group {{ $labels.group }} in {{ $labels.namespace }} to chain {{ $labels.peer_chain_id }} does not move"
+          description: "Its messages wait, and it will expire. `kubectl althing doctor -n {{ $labels.namespace }}` has the details. See docs/reference/alerts.md#althinglinknotrelayed"
   - name: althing-bridges
     rules:
       - alert: AlthingBridgeDeficit

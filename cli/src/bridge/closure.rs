@@ -20,8 +20,8 @@ pub(super) enum Closure {
 }
 
 impl Closure {
-    /// Determines why the bridge is closed to new transfers, from both chains and the reports of the bridge agents
-    /// (relayers). Returns `None` if it is open.
+    /// Determines why the bridge is closed to new transfers, from both chains and the reports of the bridge agents.
+    /// Returns `None` if it is open.
     pub(super) async fn find(context: &BridgeContext, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
         let minted = bridge.amounts(Side::Home).await?.held;
         let locked = bridge.amounts(Side::Foreign).await?.held;
@@ -34,7 +34,7 @@ impl Closure {
 
     /// Selects the most serious reason to refuse new transfers, or `None` if the bridge is open.
     ///
-    /// `stop` is the verdict of the bridge agents (relayers) if they have stopped transfers. `is_short` means that
+    /// `stop` is the verdict of the bridge agents if they have stopped transfers. `is_short` means that
     /// fewer tokens are locked than minted. `paused` holds the pause flags of the foreign chain and of the group, in
     /// that order.
     fn of(stop: Option<BridgeVerdict>, is_short: bool, paused: [bool; 2]) -> Option<Self> {

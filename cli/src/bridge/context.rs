@@ -13,7 +13,7 @@ use althing_crds::v1alpha1;
 use althing_planner::governance::tolerance::Shares;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::PlanError;
-use althing_planner::kinds::bridge::{Foreign, ValidatedBridge, check_distinct, group_hazard, validate};
+use althing_planner::kinds::bridge::{ValidatedBridge, check_distinct, group_hazard, validate};
 use althing_planner::name::{AgencyName, BridgeName, GroupName, NodeName};
 use althing_planner::plan::agent::URLS_FILE;
 use althing_types::genesis::Cryptography;
@@ -49,12 +49,12 @@ const ATTEMPTS: usize = 3;
 /// The context of a `bridge` command: the selected Bridge's validated manifest, and clients for its two chains.
 pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
-    /// The accounts with which the bridge agents (relayers) sign, by agency name. Agencies whose account is not known
+    /// The accounts with which the bridge agents sign, by agency name. Agencies whose account is not known
     /// yet are omitted.
     pub accounts: BTreeMap<AgencyName, Address>,
     pub clients: Sides<Client>,
     pub program: &'static str,
-    /// The bridge's state as reported by this namespace's bridge agents (relayers), if that state prevents the delivery
+    /// The bridge's state as reported by this namespace's bridge agents, if that state prevents the delivery
     /// of transfers.
     pub stop: Option<BridgeVerdict>,
     /// Why a group of the bridge is unsafe for it, if one is.
@@ -124,21 +124,22 @@ impl BridgeContext {
         let status = NamespaceStatus::of(&observation);
         let state = status.bridges.iter().find(|it| it.name == *name);
         let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
-        let hazard = declared.groups().find_map(|name| {
-            let group = status.groups.iter().find(|it| it.name.as_ref() == Some(name));
-            let initial = || Some(Shares::of_genesis(&manifests.groups.get(name)?.spec.genesis, manifests).tolerance());
-            group_hazard(name, &group.and_then(|it| it.tolerance.clone()).or_else(initial)?)
-        });
-        let foreign = match (&declared.foreign, &choice.foreign_url) {
-            (Foreign::Group(group, _), _) => group_client(backend, &status, group).await?,
-            (Foreign::Chain(id), Some(urls)) => {
-                Client::of_urls(*id, &urls.replace(',', "\n")).context("use --foreign-url")?
-            }
-            (Foreign::Chain(id), None) => {
-                let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
+        let group = status
+            .groups
+            .iter()
+            .find(|it| it.name.as_ref() == Some(&declared.group));
+        let initial =
+            || Some(Shares::of_genesis(&manifests.groups.get(&declared.group)?.spec.genesis, manifests).tolerance());
+        let tolerance = group.and_then(|it| it.tolerance.clone()).or_else(initial);
+        let hazard = tolerance.and_then(|it| group_hazard(&declared.group, &it));
+        let id = declared.foreign_chain_id;
+        let foreign = match &choice.foreign_url {
+            Some(urls) => Client::of_urls(id, &urls.replace(',', "\n")).context("use --foreign-url")?,
+            None => {
+                let secret = &object.spec.foreign.endpoints_secret_name;
                 let urls = backend.secret_text(secret, URLS_FILE).await;
                 let urls = urls.context("find the foreign chain, because --foreign-url is not given")?;
-                Client::of_urls(*id, &urls).with_context(|| format!("use the URLs in Secret {secret}"))?
+                Client::of_urls(id, &urls).with_context(|| format!("use the URLs in Secret {secret}"))?
             }
         };
         let home = group_client(backend, &status, &declared.group).await?;

@@ -26,7 +26,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     findings
 }
 
-/// Converts the problems that a bridge's agents (relayers) report into findings. Identical reports from several agents
+/// Converts the problems that a bridge's agents report into findings. Identical reports from several agents
 /// become one finding.
 fn reported(bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
@@ -80,7 +80,7 @@ fn stopped(bridge: &BridgeState, signer: &SignerState) -> Finding {
     .fixed_by(UP)
 }
 
-/// Reports a problem if suspending some, but not all, of this namespace's bridge agents (relayers) has left the bridge
+/// Reports a problem if suspending some, but not all, of this namespace's bridge agents has left the bridge
 /// with fewer signers than a transfer needs.
 fn suspension(platform: Platform, bridge: &BridgeState) -> Option<Finding> {
     let apply = platform.apply_command();

@@ -26,7 +26,7 @@ const GAS: u64 = 30_000_000;
 
 /// An account together with its private key, which the console uses to sign transactions.
 #[derive(Debug)]
-pub(super) struct Account {
+pub(crate) struct Account {
     pub address: Address,
     key: PrivateKey,
 }
@@ -37,7 +37,7 @@ impl Account {
         Ok(Self { address, key })
     }
 
-    pub(super) fn generate(cryptography: Cryptography) -> anyhow::Result<Self> {
+    pub(crate) fn generate(cryptography: Cryptography) -> anyhow::Result<Self> {
         let mut drawn = Ok(());
         let mut entropy = |bytes: &mut [u8]| drawn = drawn.and_then(|()| getrandom::fill(bytes));
         let key = PrivateKey::generate(KeyKind::new(KeyPurpose::Account, cryptography), &mut entropy);
@@ -53,7 +53,7 @@ impl Account {
 
     /// Saves the private key to a new file that only its owner can read, and returns the path. Without `file`, the key
     /// goes into the folder of stored accounts.
-    pub(super) fn save(&self, file: Option<&Path>) -> anyhow::Result<PathBuf> {
+    pub(crate) fn save(&self, file: Option<&Path>) -> anyhow::Result<PathBuf> {
         let file = match file {
             Some(file) => file.to_owned(),
             None => {

@@ -13,7 +13,7 @@
 //!   text safe to print.
 
 mod abi;
-mod account;
+pub(crate) mod account;
 mod answer;
 mod args;
 mod argument;

@@ -61,6 +61,8 @@ pub struct LogFilter {
     pub kinds: BTreeSet<B256>,
     /// An account that must be one of the event's indexed parameters.
     pub account: Option<Address>,
+    /// The value of the event's first indexed parameter.
+    pub key: Option<B256>,
 }
 
 impl LogFilter {
@@ -70,6 +72,7 @@ impl LogFilter {
         self.contract.is_none_or(|contract| contract == log.address)
             && (self.kinds.is_empty() || log.topics.first().is_some_and(|kind| self.kinds.contains(kind)))
             && self.account.is_none_or(has_account)
+            && self.key.is_none_or(|key| log.topics.get(1) == Some(&key))
     }
 
     /// Returns the requests for some blocks. A filter cannot accept a value in any position, so an account needs three.
@@ -83,6 +86,7 @@ impl LogFilter {
         };
         let variants = match self.account {
             Some(account) => (1..=3).map(|position| with_account(position, account)).collect(),
+            None if let Some(key) = self.key => vec![vec![kinds.clone(), json!(key)]],
             // A topic that is `null` would leave out the events that have no topics.
             None if self.kinds.is_empty() => vec![vec![]],
             None => vec![vec![kinds.clone()]],

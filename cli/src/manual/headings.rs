@@ -25,7 +25,7 @@ const HEADINGS: [(&str, &[&str]); 7] = [
             "bundle",
         ],
     ),
-    ("Connect applications", &["token", "sdk", "console", "proof"]),
+    ("Connect applications", &["token", "sdk", "console", "proof", "link"]),
     (
         "Back up and repair",
         &[

@@ -143,11 +143,7 @@ fn check(status: &NamespaceStatus, group: &GroupState) -> anyhow::Result<()> {
         "it is your only group; recover it (docs/guides/quorum-recovery.md), or stop your nodes"
     );
     let mut bridges = status.manifests.iter().flat_map(|it| &it.bridges);
-    let bridge = bridges.find(|(_, it)| {
-        let spec = json!(it.spec);
-        let ends = [&spec["group"], &spec["foreign"]["group"]];
-        group.name.iter().any(|name| ends.contains(&&json!(name)))
-    });
+    let bridge = bridges.find(|(_, it)| group.name.iter().any(|name| name.as_str() == it.spec.group));
     if let Some((bridge, _)) = bridge {
         bail!("Bridge {bridge} uses it; remove that Bridge first");
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_crypto::Suite;
-use althing_proof::{BlockProof, ReceiptProof, TrustAnchor};
+use althing_proof::{BlockProof, ProvenBlock, ReceiptProof, TrustAnchor};
 use althing_types::genesis::canonical_document;
 use althing_types::recovery::{RecoveredHeight, parse_recovery};
 use althing_types::{B256, Bytes, Checkpoint, CheckpointFile, Genesis, SealerSet};
@@ -65,16 +65,16 @@ pub fn file_name(hash: &B256) -> String {
 
 /// What the namespace knows about a group without asking a node. A node's answers are verified against it, because they are
 /// passed on in the agency's name.
-struct Known {
-    genesis: Genesis,
-    suite: &'static dyn Suite,
-    anchor: TrustAnchor,
+pub(crate) struct Known {
+    pub(crate) genesis: Genesis,
+    pub(crate) suite: &'static dyn Suite,
+    pub(crate) anchor: TrustAnchor,
     /// The recoveries that the Group's manifest vouches for.
     recoveries: Vec<RecoveredHeight>,
 }
 
 impl Known {
-    async fn of(backend: &dyn Backend, group: &GroupState) -> anyhow::Result<Self> {
+    pub(crate) async fn of(backend: &dyn Backend, group: &GroupState) -> anyhow::Result<Self> {
         let name = group.name.as_ref();
         let name =
             name.with_context(|| format!("group {} has no manifest here, so its genesis is unknown", group.id))?;
@@ -90,9 +90,26 @@ impl Known {
             suite,
         })
     }
+
+    /// Asks a node for the proof of the block at `height`, and verifies it.
+    pub(crate) async fn block(&self, chain: Chain<'_>, height: u64) -> anyhow::Result<(BlockProof, ProvenBlock)> {
+        let encoded: Bytes = chain
+            .ask(("althing_getBlockProof", json!([format!("{height:#x}")])))
+            .await?;
+        let proof: BlockProof = alloy_rlp::decode_exact(encoded)
+            .map_err(|error| anyhow::anyhow!("the node's proof is malformed: {error}"))?;
+        let block = proof.verify(&self.anchor, &self.recoveries, self.suite);
+        let block = block.with_context(|| format!("the node's proof of block {height} is refused"))?;
+        ensure!(block.height == height, "the node has sent the proof of another block");
+        Ok((proof, block))
+    }
 }
 
-fn find_group<'a>(backend: &dyn Backend, status: &'a NamespaceStatus, wanted: &str) -> anyhow::Result<&'a GroupState> {
+pub(crate) fn find_group<'a>(
+    backend: &dyn Backend,
+    status: &'a NamespaceStatus,
+    wanted: &str,
+) -> anyhow::Result<&'a GroupState> {
     let id = group_arg::number(wanted, &backend.inventory()?)?;
     status.group(id).with_context(|| format!("there is no group {id} here"))
 }
@@ -235,14 +252,7 @@ pub async fn checkpoint(backend: Arc<dyn Backend>, args: &CheckpointArgs, format
         height > known.genesis.height(),
         "block {height} is not after the genesis block; use `proof genesis`, or wait for the group's first transaction"
     );
-    let encoded: Bytes = chain
-        .ask(("althing_getBlockProof", json!([format!("{height:#x}")])))
-        .await?;
-    let proof: BlockProof =
-        alloy_rlp::decode_exact(encoded).map_err(|error| anyhow::anyhow!("the node's proof is malformed: {error}"))?;
-    let block = proof.verify(&known.anchor, &known.recoveries, known.suite);
-    let block = block.with_context(|| format!("the node's proof of block {height} is refused"))?;
-    ensure!(block.height == height, "the node has sent the proof of another block");
+    let (proof, block) = known.block(chain, height).await?;
     // The block has only the hash of the next sealers.
     let mut candidates = [block.sealers, SealerSet::new(group.sealers.clone())].into_iter();
     let sealers = candidates.find(|set| set.hash(known.suite.hash_fn()) == proof.block.section.next_sealers);

@@ -16,6 +16,7 @@ use anyhow::Context;
 use clap::Subcommand;
 
 pub use self::fetch::{AnchorArgs, CheckpointArgs, GetArgs, checkpoint, file_name, genesis, get};
+pub(crate) use self::fetch::{Known, find_group};
 pub use self::verify::{VerifyArgs, verify};
 
 /// The subcommands of `proof`.
@@ -32,7 +33,7 @@ pub enum Command {
 }
 
 /// Writes `content` to a new file.
-fn write_new(path: &Path, content: &[u8]) -> anyhow::Result<()> {
+pub(crate) fn write_new(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     anyhow::ensure!(
         !path.exists(),
         "{} exists already; remove it, or choose another file with --out",

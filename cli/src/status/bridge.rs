@@ -19,7 +19,7 @@ const SYMBOL_CHARS_MAX: usize = 12;
 const NAME_CHARS_MAX: usize = 48;
 const SENTENCE_CHARS_MAX: usize = 600;
 
-/// The state of a token bridge, combined from the reports of this namespace's bridge agents (relayers). Its texts are
+/// The state of a token bridge, combined from the reports of this namespace's bridge agents. Its texts are
 /// escaped and shortened, because they come from untrusted contracts and endpoints.
 ///
 /// `token`, `sums`, `chains` and `transfers` all come from the agent with the least severe problems.
@@ -30,19 +30,16 @@ pub struct BridgeState {
     pub name: BridgeName,
     /// The name of the Group that holds the wrapped token, or `None` if the Bridge's manifest is unavailable.
     pub group: Option<String>,
-    /// The name of the Group in which the original token is locked, if the bridge's foreign chain is also a Group.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub foreign_group: Option<String>,
     pub verdict: BridgeVerdict,
     /// The number of signatures that a transfer needs, according to the group's bridge contracts or, if no bridge agent
-    /// (relayer) reports those, the manifest.
+    /// reports those, the manifest.
     pub threshold: usize,
     /// The agencies that sign the bridge's transfers, sorted by name.
     pub signers: Vec<SignerState>,
     /// The message of the Bridge's `Ready` condition, if that condition was not true when it was last recorded.
     #[serde(skip)]
     pub obstacle: Option<String>,
-    /// The bridged token, as reported by the bridge agent (relayer) with the least severe problems, or `None` if it is
+    /// The bridged token, as reported by the bridge agent with the least severe problems, or `None` if it is
     /// not known.
     pub token: Option<Token>,
     pub sums: Option<Sums>,
@@ -55,21 +52,21 @@ pub struct BridgeState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum BridgeVerdict {
-    /// The bridge is healthy: all of this namespace's bridge agents (relayers) are working, apart from suspended ones.
+    /// The bridge is healthy: all of this namespace's bridge agents are working, apart from suspended ones.
     Healthy,
-    /// One of this namespace's bridge agents (relayers) is not working, but the remaining agents may be enough to sign
+    /// One of this namespace's bridge agents is not working, but the remaining agents may be enough to sign
     /// transfers.
     Impaired,
-    /// Some of this namespace's bridge agents (relayers) are still catching up with the chains, and none has failed.
+    /// Some of this namespace's bridge agents are still catching up with the chains, and none has failed.
     Starting,
     Paused,
-    /// The bridge processes no transfers, because too few bridge agents (relayers) sign, the contracts are wrong, or
+    /// The bridge processes no transfers, because too few bridge agents sign, the contracts are wrong, or
     /// the agencies have yet to reconcile its two sides.
     Stopped,
-    /// A bridge agent (relayer) reports that fewer tokens are locked than there are wrapped tokens.
+    /// A bridge agent reports that fewer tokens are locked than there are wrapped tokens.
     Deficit,
     NotDeployed,
-    /// All of this namespace's bridge agents (relayers) are suspended.
+    /// All of this namespace's bridge agents are suspended.
     Suspended,
     Unknown,
 }
@@ -81,12 +78,12 @@ pub struct SignerState {
     pub agency: AgencyName,
     pub account: Option<Address>,
     pub state: AgentHealth,
-    /// The problems that the bridge agent (relayer) reports, the most severe first.
+    /// The problems that the bridge agent reports, the most severe first.
     pub problems: Vec<Problem>,
-    /// Why the bridge agent (relayer) could not be queried, if it belongs to this namespace and gave no report.
+    /// Why the bridge agent could not be queried, if it belongs to this namespace and gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unreachable: Option<Unreachable>,
-    /// The operator's recorded message about the bridge agent (relayer). It is set only if the user has no way to query
+    /// The operator's recorded message about the bridge agent. It is set only if the user has no way to query
     /// the agent directly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -94,28 +91,28 @@ pub struct SignerState {
     pub log: Option<PathBuf>,
 }
 
-/// The health of a bridge agent (relayer). If several states apply, the most severe one is used.
+/// The health of a bridge agent. If several states apply, the most severe one is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum AgentHealth {
     Works,
-    /// The bridge agent (relayer) has not yet caught up with both chains.
+    /// The bridge agent has not yet caught up with both chains.
     Starting,
-    /// The bridge agent (relayer) has a problem and is not ready, but may still be signing transfers.
+    /// The bridge agent has a problem and is not ready, but may still be signing transfers.
     Impaired,
-    /// The bridge agent (relayer) is running, but has stopped signing.
+    /// The bridge agent is running, but has stopped signing.
     Halted,
-    /// The bridge agent (relayer) is not running, or does not respond.
+    /// The bridge agent is not running, or does not respond.
     Down,
-    /// The bridge agent (relayer) was stopped by `spec.suspend` of its Agency or Consortium.
+    /// The bridge agent was stopped by `spec.suspend` of its Agency or Consortium.
     Suspended,
-    /// The bridge agent (relayer) belongs to another agency, and runs outside this namespace.
+    /// The bridge agent belongs to another agency, and runs outside this namespace.
     External,
     Unknown,
 }
 
 impl BridgeVerdict {
-    /// Returns whether the bridge's contracts would accept a new transfer that the bridge agents (relayers) would not
+    /// Returns whether the bridge's contracts would accept a new transfer that the bridge agents would not
     /// complete.
     pub const fn is_stop(self) -> bool {
         matches!(self, Self::Stopped | Self::Deficit | Self::Suspended)
@@ -138,13 +135,12 @@ impl BridgeVerdict {
 }
 
 impl BridgeState {
-    /// Returns whether the bridge is deployed, and has the Group `group` on either side.
+    /// Returns whether the bridge is deployed, and has its wrapped token in the Group `group`.
     pub fn uses(&self, group: &str) -> bool {
-        let groups = [&self.group, &self.foreign_group].map(Option::as_deref);
-        self.verdict != BridgeVerdict::NotDeployed && groups.contains(&Some(group))
+        self.verdict != BridgeVerdict::NotDeployed && self.group.as_deref() == Some(group)
     }
 
-    /// Returns whether none of the namespace's bridge agents (relayers) is known to have a problem. This is always true
+    /// Returns whether none of the namespace's bridge agents is known to have a problem. This is always true
     /// before the bridge is deployed, because no agent runs then.
     pub fn is_ready(&self) -> bool {
         let is_ready = |it: &SignerState| {
@@ -156,12 +152,12 @@ impl BridgeState {
         self.verdict == BridgeVerdict::NotDeployed || self.own_signers().all(is_ready)
     }
 
-    /// Returns the signing agencies whose bridge agents (relayers) belong to this namespace.
+    /// Returns the signing agencies whose bridge agents belong to this namespace.
     pub fn own_signers(&self) -> impl Iterator<Item = &SignerState> {
         self.signers.iter().filter(|it| it.state != AgentHealth::External)
     }
 
-    /// Returns the number of the bridge's agents (relayers) that are in `state`.
+    /// Returns the number of the bridge's agents that are in `state`.
     pub fn count(&self, state: AgentHealth) -> usize {
         self.signers.iter().filter(|it| it.state == state).count()
     }
@@ -200,7 +196,7 @@ impl BridgeState {
     }
 }
 
-/// Returns the state of every bridge that has a manifest or a bridge agent (relayer) in the namespace, sorted by name.
+/// Returns the state of every bridge that has a manifest or a bridge agent in the namespace, sorted by name.
 pub(super) fn all(observation: &Observation) -> Vec<BridgeState> {
     let declared = observation.manifests.iter().flat_map(|it| it.bridges.keys());
     let running = observation.agents.keys().map(AgentName::bridge);
@@ -230,7 +226,6 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
         namespace: observation.index.namespace.clone(),
         name: name.clone(),
         group: spec.map(|it| it.group.clone()),
-        foreign_group: spec.and_then(|it| it.foreign.group.clone()),
         verdict: BridgeVerdict::NotDeployed,
         threshold: (in_force.or_else(|| spec?.threshold.try_into().ok())).unwrap_or_default(),
         signers: agencies.into_iter().map(|it| signer(observation, name, it)).collect(),

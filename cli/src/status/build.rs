@@ -228,6 +228,11 @@ impl Observation {
                     .map(|it| format!("{}, version {} at {}", it.name, it.version, it.address))
                     .collect()
             }),
+            links: self
+                .by_height(id)
+                .first()
+                .map_or_default(|(_, group)| group.links.clone()),
+            relayers: self.group_status(id).map_or_default(|it| it.details.relayers.clone()),
             forked: false,
             stalled: false,
             silent: vec![],

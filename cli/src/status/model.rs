@@ -273,6 +273,12 @@ pub struct GroupState {
     /// A description of each extension that is switched on, such as `counter, version 1 at 0x5001`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extensions: Vec<String>,
+    /// The links to other groups, according to the node with the newest block.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub links: Vec<althing_types::status::LinkStatus>,
+    /// The accounts of the relayers that the namespace runs for them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub relayers: Vec<althing_crds::v1alpha1::RelayerStatus>,
     /// Whether the Group's status records that the group has had an archive node.
     #[serde(skip)]
     pub had_archive_node: bool,
@@ -354,7 +360,7 @@ pub enum Verdict {
 }
 
 impl NamespaceStatus {
-    /// Returns whether all of this namespace's nodes, bridge agents (relayers) and objects are ready or suspended.
+    /// Returns whether all of this namespace's nodes, bridge agents and objects are ready or suspended.
     /// Anything that the user is not permitted to read is ignored.
     pub fn is_healthy(&self) -> bool {
         self.own_nodes()

@@ -19,7 +19,7 @@ use serde::Serialize;
 use super::index::NamespaceIndex;
 
 /// The raw data that a backend has read from one namespace: its manifests, their recorded statuses, and the responses
-/// of its nodes and bridge agents (relayers).
+/// of its nodes and bridge agents.
 #[derive(Clone, Debug)]
 pub struct Observation {
     pub platform: Platform,
@@ -99,14 +99,14 @@ impl Answer {
     }
 }
 
-/// The reason why a node or a bridge agent (relayer) could not be queried. Each variant holds a message with the
+/// The reason why a node or a bridge agent could not be queried. Each variant holds a message with the
 /// details.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase", tag = "kind", content = "message")]
 pub enum Unreachable {
-    /// The node or bridge agent (relayer) has no running process or pod.
+    /// The node or bridge agent has no running process or pod.
     Stopped(String),
-    /// The node or bridge agent (relayer) is running, but does not respond.
+    /// The node or bridge agent is running, but does not respond.
     NoAnswer(String),
     /// The Kubernetes API server did not open a port-forward to the pod, so the node itself may be healthy.
     NoTunnel(String),
@@ -208,13 +208,13 @@ impl NodeHealth {
     }
 }
 
-/// The bridge agents (relayers) that run, or should run, in a namespace, by name.
+/// The bridge agents that run, or should run, in a namespace, by name.
 pub type Agents = BTreeMap<AgentName, OwnAgent>;
 
-/// The result of querying one of this namespace's bridge agents (relayers), and the location of its log.
+/// The result of querying one of this namespace's bridge agents, and the location of its log.
 #[derive(Clone, Debug)]
 pub struct OwnAgent {
-    /// The path of the log file of the bridge agent (relayer). This is `None` on a cluster.
+    /// The path of the log file of the bridge agent. This is `None` on a cluster.
     pub log: Option<PathBuf>,
     pub report: Result<Status, Unreachable>,
 }

@@ -488,6 +488,16 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
         for extension in &group.extensions {
             notes += &format!("group {id}: extension {extension}\n");
         }
+        for link in &group.links {
+            let text = format!("group {id}: {}", althing_planner::links::describe(link));
+            notes += &(wrap(&text, width).join("\n") + "\n");
+        }
+        for relayer in &group.relayers {
+            notes += &format!(
+                "group {id}: the relayer for chain {} sends as\n  {} with standard cryptography\n  {} with SM\n",
+                relayer.chain_id, relayer.account, relayer.sm_account
+            );
+        }
         if let Some(progress) = status.loading(group.id) {
             notes += &(wrap(&format!("group {id}: {progress}"), width).join("\n") + "\n");
         }

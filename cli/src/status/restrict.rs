@@ -120,8 +120,7 @@ impl Visible<'_> {
     }
 
     fn has_bridge(&self, bridge: &BridgeState) -> bool {
-        let is_visible = |name: &String| self.names.contains(name.as_str());
-        bridge.group.as_ref().is_some_and(is_visible) && bridge.foreign_group.as_ref().is_none_or(is_visible)
+        bridge.group.as_deref().is_some_and(|name| self.names.contains(name))
     }
 
     fn has_certificate(&self, certificate: &Certificate, agencies: &[AgencyState]) -> bool {

@@ -153,7 +153,7 @@ pub(crate) fn bridge_status(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
     let name = BridgeName::new("rlc").unwrap();
     let agencies = ["a", "b", "c"];
     let spec = json!({
-        "group": "group-1", "foreign": {"group": "group-2"}, "token": {"address": ""}, "threshold": 2,
+        "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "urls"}, "token": {"address": ""}, "threshold": 2,
         "limits": {"minimum": "1", "daily": "1000"},
         "signers": agencies.map(|it| json!({"agency": it})), "contracts": {"foreign": "", "home": ""},
     });

@@ -155,6 +155,7 @@ pub(crate) fn kind(cx: &Context, kind: IdentityKind) -> String {
         IdentityKind::Listener => t!(cx, "RPC port", "RPC 端口证书"),
         IdentityKind::Signer => t!(cx, "HSM signer", "硬件安全模块签名服务"),
         IdentityKind::Agent => t!(cx, "Bridge agent", "跨链桥代理账户"),
+        IdentityKind::Relayer | IdentityKind::SmRelayer => t!(cx, "Relayer", "中继账户"),
         IdentityKind::Channel => t!(cx, "Channel port", "通道端口证书"),
     }
 }

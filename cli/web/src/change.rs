@@ -68,6 +68,19 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
             "停用扩展 {name}",
             name = it.name
         ),
+        ChangeRequest::Link(it) if it.is_open() => t!(
+            cx,
+            "The link to chain {id} is open, and trusted for {days} days",
+            "开通与链 {id} 的链接，信任期为 {days} 天",
+            id = it.peer.chain_id,
+            days = it.trust_days
+        ),
+        ChangeRequest::Link(it) => t!(
+            cx,
+            "The link to chain {id} is closed",
+            "关闭与链 {id} 的链接",
+            id = it.peer.chain_id
+        ),
         ChangeRequest::Operator(it, true) => t!(cx, "{it} becomes an operator", "{it} 成为运维账户", it = named(it)),
         ChangeRequest::Operator(it, false) => t!(
             cx,

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::extension::AgreedExtension;
+use super::link::AgreedLink;
 use super::permissions::AgreedPermission;
 
 /// The desired on-chain configuration of a group, for which the agencies of this namespace vote.
@@ -39,6 +40,12 @@ pub struct Agreed {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub extensions: Vec<AgreedExtension>,
+    /// The desired links to other groups, over which contracts exchange messages. `althing link open` writes this field, and
+    /// people always cast the votes. Requires a committee, and PBFT or Aura.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["chainId".to_string()]))]
+    pub links: Vec<AgreedLink>,
     /// Lists of changes that pass or fail as a whole, whereas each entry of the other fields is a vote of its own.
     /// Commands such as `althing expel` and `althing vote` write this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -119,7 +126,7 @@ pub struct AgreedProposal {
     /// Any other changes, in the notation of the governance contract: the change's number, its subject and its value.
     /// Examples are `1 frozen 0x… true`, `2 threshold 66` and `1 configuration tx_count_limit 2000`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 128), inner(length(min = 1, max = 256)))]
+    #[schemars(length(max = 128), inner(length(min = 1, max = 320)))]
     pub other_changes: Vec<String>,
 }
 

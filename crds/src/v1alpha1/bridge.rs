@@ -14,9 +14,7 @@ const AMOUNT: &str = "^[1-9][0-9]{0,37}$";
 /// A CEL rule that makes the group, the token and the foreign chain immutable after deployment, because the contracts
 /// have them built in. `contracts` itself may change, so that a mistyped address can be corrected.
 const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group \
-    && self.token == oldSelf.token && has(self.foreign.group) == has(oldSelf.foreign.group) \
-    && (!has(self.foreign.group) || self.foreign.group == oldSelf.foreign.group) \
-    && (!has(self.foreign.chainId) || !has(oldSelf.foreign.chainId) || self.foreign.chainId == oldSelf.foreign.chainId))";
+    && self.token == oldSelf.token && self.foreign.chainId == oldSelf.foreign.chainId)";
 
 /// A token bridge between a foreign chain and a group, with one agent for each agency that signs.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -45,8 +43,6 @@ const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contra
 #[x_kube(
     validation = Rule::new("self.threshold <= size(self.signers)").message("spec.threshold: at most the number of spec.signers"),
     validation = Rule::new("2 * self.threshold > size(self.signers)").message("spec.threshold: more than half of spec.signers"),
-    validation = Rule::new("!has(self.foreign.group) || self.foreign.group != self.group")
-        .message("spec.foreign.group: another group than spec.group"),
     validation = Rule::new(DEPLOYED_IS_IMMUTABLE)
         .message("spec.group, spec.token and the foreign chain are immutable while spec.contracts is set: the contracts were deployed for them"),
 )]
@@ -88,7 +84,7 @@ pub struct BridgeSpec {
     /// `threshold` signers have set it. Removing it resumes nothing: only the owners can do that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent (relayer) runs
+    /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent runs
     /// until they are set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contracts: Option<BridgeContracts>,
@@ -99,45 +95,28 @@ pub struct BridgeSpec {
 }
 
 impl BridgeSpec {
-    /// Returns the name of the Secret with the JSON-RPC endpoints through which an agency's bridge agent (relayer)
-    /// reaches the foreign chain, or `None` if that chain is a group.
-    pub fn endpoints_secret(&self, agency: &str) -> Option<&String> {
-        let shared = self.foreign.endpoints_secret_name.as_ref()?;
+    /// Returns the name of the Secret with the JSON-RPC endpoints through which an agency's bridge agent
+    /// reaches the foreign chain.
+    pub fn endpoints_secret(&self, agency: &str) -> &str {
         let signer = self.signers.iter().find(|it| it.agency == agency);
-        Some(
-            signer
-                .and_then(|it| it.endpoints_secret_name.as_ref())
-                .unwrap_or(shared),
-        )
+        let own = signer.and_then(|it| it.endpoints_secret_name.as_deref());
+        own.unwrap_or(&self.foreign.endpoints_secret_name)
     }
 }
 
-/// The chain on which the original token is locked: either a chain reached through JSON-RPC endpoints, or another
-/// group.
+/// The chain on which the original token is locked. To move tokens between two groups, use a link (`spec.agreed.links` of a
+/// Group).
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[x_kube(
-    validation = Rule::new("has(self.endpointsSecretName) != has(self.group)").message("exactly one of endpointsSecretName and group must be given"),
-    validation = Rule::new("has(self.group) || has(self.chainId)").message("endpointsSecretName needs chainId, against which every endpoint is checked"),
-)]
 #[serde(rename_all = "camelCase")]
 pub struct ForeignChain {
-    /// The chain id that every JSON-RPC endpoint of the foreign chain must report. If `group` is set, it defaults to
-    /// that group's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The chain id that every JSON-RPC endpoint of the foreign chain must report.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
-    pub chain_id: Option<i64>,
+    pub chain_id: i64,
     /// The Secret whose key `urls` holds the addresses of JSON-RPC endpoints, one on each line. On Kubernetes it needs the label
     /// `althing.dev/secret-of` with the value `bridge.NAME`. `althing up` reads it from the manifests.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
-    pub endpoints_secret_name: Option<String>,
-    /// The name of another Group in this namespace that serves as the bridge's foreign chain. Every signing agency that
-    /// is managed in this namespace must have a node in it. Mutually exclusive with `endpointsSecretName`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
-    pub group: Option<String>,
-    /// The rule by which a block of the foreign chain counts as final. Defaults to the tag `Finalized`. The blocks of a
-    /// group are final immediately.
+    pub endpoints_secret_name: String,
+    /// The rule by which a block of the foreign chain counts as final. Defaults to the tag `Finalized`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finality: Option<BridgeFinality>,
 }
@@ -180,7 +159,7 @@ pub struct BridgeSigner {
     /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub agency: String,
-    /// The account of the agency's bridge agent (relayer), from `status.signers` of that agency's own Bridge. Required
+    /// The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required
     /// for an agency that is managed elsewhere. If set for an agency of this namespace, it must match the agent's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
@@ -191,7 +170,7 @@ pub struct BridgeSigner {
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub owner: Option<String>,
     /// The name of a Secret that overrides `foreign.endpointsSecretName` for this agency, if it is managed in this
-    /// namespace. Use it so that the bridge agents (relayers) do not all trust the same JSON-RPC provider.
+    /// namespace. Use it so that the bridge agents do not all trust the same JSON-RPC provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,
@@ -202,7 +181,7 @@ pub struct BridgeSigner {
 #[serde(rename_all = "camelCase")]
 pub struct BridgeLimits {
     /// The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the gas
-    /// of the bridge agents (relayers).
+    /// of the bridge agents.
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub minimum: String,
     /// The largest deposit or withdrawal, in the token's smallest unit. It defaults to `daily` and must not exceed it.
@@ -240,7 +219,7 @@ pub struct BridgeContracts {
     /// The bridge's address on the group, as a quoted string of `0x` and 40 hex digits.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub home: String,
-    /// The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
+    /// The initial owners of the bridge's contracts that this agency trusts. Bridge agents refuse contracts
     /// that were deployed with a lower threshold or with any other owner. It defaults to the owners in `signers` and to
     /// `threshold`, so set it before you replace an initial owner or raise the threshold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -268,7 +247,7 @@ pub struct BridgeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
-    /// a bridge agent (relayer) is working but reports a fault outside itself.
+    /// a bridge agent is working but reports a fault outside itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -280,22 +259,21 @@ pub struct BridgeStatus {
     pub signers: Vec<BridgeSignerStatus>,
 }
 
-/// An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent
-/// (relayer).
+/// An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeSignerStatus {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// The account with which the agency's bridge agent (relayer) signs transfers and pays for gas on both chains.
+    /// The account with which the agency's bridge agent signs transfers and pays for gas on both chains.
     #[schemars(length(max = 42))]
     pub account: String,
-    /// The state of the agency's bridge agent (relayer), if it belongs to this namespace: `Done` while it works,
+    /// The state of the agency's bridge agent, if it belongs to this namespace: `Done` while it works,
     /// otherwise a condition reason that names the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub reason: Option<String>,
-    /// A description of the problem of the bridge agent (relayer), and how to fix it.
+    /// A description of the problem of the bridge agent, and how to fix it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub message: Option<String>,

@@ -12,6 +12,7 @@ use super::agreed::{Agreed, MemberRole};
 use super::common::Attestation;
 use super::extension::GenesisExtension;
 use super::genesis_account::GenesisAccount;
+use super::link::{GroupRelayer, RelayerStatus};
 use super::node::ServiceType;
 use super::permissions::{GenesisPermissions, PermissionStatus};
 use super::tolerance::{AgencyPowers, AgencyTolerance};
@@ -411,7 +412,7 @@ const fn weight() -> i32 {
 }
 
 /// The settings of a group that apply only to this namespace and need no vote.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupLocal {
     /// Settings for the group's configuration file (`group.N.ini`) on every node of this namespace, as `section.key:
@@ -461,6 +462,11 @@ pub struct GroupLocal {
     /// that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<GroupService>,
+    /// The relayers to run for the group's links to other groups.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["chainId".to_string()]))]
+    pub relayers: Vec<GroupRelayer>,
     /// A trusted block that every node's ledger must contain, given as the contents of a `group.N.checkpoint` file. It
     /// replaces the checkpoint of every node in this namespace, even a newer one. Remove the field once the nodes are
     /// in sync, so that the operator refreshes their checkpoints again.
@@ -554,6 +560,10 @@ pub struct GroupStatus {
     /// `spec.local.allowNoArchive` resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
+    /// The accounts of the relayers in `spec.local.relayers`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub relayers: Vec<RelayerStatus>,
     /// The number of recoveries from a lost quorum that the chain has recorded. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recoveries: Option<i32>,

@@ -20,6 +20,7 @@ mod extension;
 mod genesis_account;
 mod group;
 mod hsm;
+mod link;
 mod node;
 mod offer;
 mod opaque;
@@ -60,6 +61,7 @@ pub use group::{
     GroupStatus, Predeploy, StateType,
 };
 pub use hsm::{Hsm, KEY_IN_FILE};
+pub use link::{AgreedLink, GroupRelayer, RelayerStatus};
 pub use node::{ExternalNode, Node, NodeListener, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService, ServiceType};
 pub use offer::{OfferFounder, OfferTerms, ReceivedOffer};
 pub use opaque::opaque_content;

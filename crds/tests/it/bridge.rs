@@ -14,13 +14,6 @@ fn rules_between_fields_refuse_with_their_names() {
             "more than half",
         ),
         (
-            "/spec/foreign/group",
-            json!("group-2"),
-            "exactly one of endpointsSecretName",
-        ),
-        ("/spec/foreign/chainId", json!(null), "needs chainId"),
-        ("/spec/foreign", json!({"group": "group-1"}), "another group"),
-        (
             "/spec/foreign/finality",
             json!({"tag": "Safe", "depth": 1}),
             "exactly one of tag",
@@ -48,7 +41,6 @@ fn chains_and_token_are_fixed_once_deployed() {
         [("/spec/group", json!("group-2"))],
         [("/spec/token/address", json!(address("3")))],
         [("/spec/foreign/chainId", json!(5))],
-        [("/spec/foreign", json!({"group": "group-2"}))],
     ] {
         with(&new, &change).validate_cel_update(&new).unwrap();
         refused(with(&deployed, &change).validate_cel_update(&deployed), "immutable");

@@ -60,12 +60,14 @@ around:
     "agreed.proposals[].committee[]": {agency: agency-a, weight: 1, change: 1}
     "agreed.proposals[].permissions[]": {permission: Deploy, allow: [everybody], change: 1}
     "agreed.extensions[]": {name: counter, version: 1, address: "0x5001", change: 1}
+    "agreed.links[]": {chainId: 9, offer: v1.f86709a009090909090909090909090909090909090909090909090909090909090909098080a00909090909090909090909090909090909090909090909090909090909090909a0000000000000000000000000000000000000000000000000000000000000000080, trustDays: 14, generation: 1, change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     "genesis.extensions[]": {name: counter, version: 1, address: "0x5001"}
     genesis.committee: {seats: [{agency: agency-a}]}
     genesis.snapshot: {hash: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
+    "local.relayers[]": {chainId: 663879682, agency: agency-a}
     "local.acceptedPowers[]": {agency: agency-a, powers: [MakeBlocks]}
   Node:
     encryption.vault: &vault {address: "https://nowhere.example", key: disk, caSecretName: nothing, auth: {kubernetes: {role: node}}}
@@ -101,7 +103,6 @@ values:
     foreign.endpointsSecretName: {others: agency-a-governance}
     foreign.finality.depth: {usual: 12, small: 0}
     foreign.finality.tag: {usual: Safe}
-    foreign.group: {others: group-2}
     group: {usual: group-2, wrong: nothing}
     limits.daily: {usual: "1000"}
     limits.maximum: {usual: "100", large: "99999999999999999999999999999999999999"}
@@ -291,6 +292,11 @@ values:
     "agreed.extensions[].change": {usual: 1, large: 99}
     "agreed.extensions[].name": {wrong: moons}
     "agreed.extensions[].version": {usual: 2, small: 0, large: 2147483647}
+    "agreed.links[].chainId": {wrong: 10, large: 9007199254740991}
+    "agreed.links[].change": {usual: 1, large: 99}
+    "agreed.links[].generation": {usual: 2, large: 1000000}
+    "agreed.links[].offer": {wrong: v1.00}
+    "agreed.links[].trustDays": {usual: 7, small: 0, large: 365}
     "agreed.systemConfig[].change": {usual: 1, large: 99}
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
@@ -337,6 +343,9 @@ values:
     invitation.members: {wrong: [nobody]}
     "local.acceptedPowers[].agency": {usual: agency-b}
     "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
+    "local.relayers[].agency": {wrong: nobody}
+    "local.relayers[].chainId": {wrong: 10, large: 9007199254740991}
+    "local.relayers[].endpointsSecretName": {others: agency-a-governance}
     local.allowDelete: {usual: true}
     local.allowNoArchive: {usual: true}
     local.checkpoint: {wrong: block 5120}

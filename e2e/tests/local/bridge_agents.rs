@@ -29,19 +29,18 @@ struct Scene {
     clients: Sides<Client>,
     deployment: Deployment,
     user: Key,
-    anvil: Option<Anvil>,
+    anvil: Anvil,
 }
 
 impl Scene {
-    /// The foreign chain is group 2 if there is one, and otherwise an anvil. A majority of the signers is the threshold.
+    /// The foreign chain is an anvil. A majority of the signers is the threshold.
     async fn new(manifests: &Manifests, signers: u8) -> Self {
         let consortium = Consortium::start(manifests).await.unwrap();
         let nodes = consortium.members().unwrap();
-        let urls = |group| nodes.iter().map(|it| it.rpc(group).unwrap().url().to_owned()).collect();
-        let anvil = (manifests.groups.len() == 1).then(|| Anvil::start(31_337, &[]).unwrap());
+        let anvil = Anvil::start(31_337, &[]).unwrap();
         let urls: Sides<Vec<String>> = Sides {
-            foreign: anvil.as_ref().map_or_else(|| urls(2), |it| vec![it.url.clone()]),
-            home: urls(1),
+            foreign: vec![anvil.url.clone()],
+            home: nodes.iter().map(|it| it.rpc(1).unwrap().url().to_owned()).collect(),
         };
         let connect = async |side: Side| {
             let rpc = althing_e2e::Rpc::new(&urls[side][0]).unwrap();
@@ -59,10 +58,8 @@ impl Scene {
         let keys: Vec<Key> = seeds.iter().map(|it| testing::key(it).unwrap()).collect();
         let settings = testing::settings(&keys, signers / 2 + 1);
         let user = testing::key("user").unwrap();
-        if anvil.is_some() {
-            for key in keys.iter().chain([&user]) {
-                testing::fund(&clients.foreign, key.address()).await.unwrap();
-            }
+        for key in keys.iter().chain([&user]) {
+            testing::fund(&clients.foreign, key.address()).await.unwrap();
         }
         let token = testing::deploy_token(&clients.foreign, &user).await.unwrap();
         let parties = Sides::from_fn(|side| Party {
@@ -165,7 +162,7 @@ async fn three_hundred_transfers_complete_once_through_all_faults() {
     let mut scene = Scene::new(&Manifests::uniform(4, 1), 5).await;
     // The fifth agency runs no honest agent.
     scene.agents.pop();
-    let url = scene.anvil.as_ref().unwrap().url.clone();
+    let url = scene.anvil.url.clone();
     for agent in &mut scene.agents {
         agent.config.chains.foreign.finality = Finality::Depth(DEPTH);
         agent.set_urls(&[&url]).unwrap();
@@ -335,20 +332,6 @@ async fn a_recovery_stops_the_bridge_until_it_is_reconciled() {
     owners.resume().await.unwrap();
     scene.completes(1, 1).await;
     assert_eq!(scene.balance(Side::Foreign, ALICE).await, 130);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_token_crosses_between_two_groups() {
-    let _room = room::enter().await;
-    let mut scene = Scene::new(&Manifests::uniform(1, 2), 3).await;
-    scene.start(QUICK);
-    scene.transfer(Side::Foreign, scene.user.address(), 1000).await;
-    scene.completes(1, 0).await;
-    scene.transfer(Side::Home, ALICE, 400).await;
-    scene.completes(1, 1).await;
-    assert_eq!(scene.balance(Side::Foreign, ALICE).await, 400);
-    // The fee is 1.
-    assert_eq!(scene.balance(Side::Home, scene.user.address()).await, 599);
 }
 
 /// Prints the time of a deposit, that of 1,000, and an agent's memory.

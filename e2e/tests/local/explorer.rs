@@ -154,6 +154,53 @@ async fn a_transactions_page_offers_its_proof() {
     assert_eq!(std::fs::read(downloaded[1].as_str().unwrap()).unwrap(), expected);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_is_followed_to_the_other_group_and_back() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let mut desk = Desk::start(Edition::Sm).await;
+    let file = desk.path("manifests/consortium.yaml");
+    // The Group of this entry is the second one.
+    let relayer = "  local: {relayers: [{chainId: 663879681, agency: agency-a}]}\n";
+    std::fs::write(&file, std::fs::read_to_string(&file)? + relayer)?;
+    desk.consortium.up().await?;
+    for (own, peer) in [(1, 2), (2, 1)] {
+        for words in [
+            format!("link offer --group {peer} --out {peer}.offer"),
+            format!("link open {peer}.offer --group {own} -f manifests"),
+        ] {
+            let mut althing = desk.consortium.althing()?;
+            run(althing.args(words.split(' ')).current_dir(desk.folder.path()), PATIENCE).await?;
+        }
+    }
+    let rpc = desk.consortium.member(0)?.rpc(2)?;
+    let deployer = desk.consortium.account("a deployer", &rpc).await?;
+    // This contract returns the selector with which it is called.
+    let code = alloy_primitives::hex!("600e8060095f395ff3 5f3560e01c60e01b5f5260205ff3");
+    let recipient = althing_e2e::token::deploy_code(&deployer, &rpc, code.into()).await?;
+    let recipient = format!("0x0001000004{:08x}14{recipient:x}", 663_879_682);
+    let gateway = "[{\"type\": \"function\", \"name\": \"sendMessage\", \"stateMutability\": \"payable\", \"outputs\": [], \"inputs\": [
+        {\"name\": \"a\", \"type\": \"bytes\"}, {\"name\": \"b\", \"type\": \"bytes\"}, {\"name\": \"c\", \"type\": \"bytes[]\"}]}]";
+    std::fs::write(desk.path("Sender.abi"), gateway)?;
+    let gateway = "0x0000000000000000000000000000000000001102";
+    let hash = desk
+        .show(&["call", "Sender", gateway, "sendMessage", &recipient, "0x01", "[]"])
+        .await;
+    let is_executed = || async {
+        let filter = json!([{"address": gateway, "fromBlock": "0x1"}]);
+        let logs: Vec<Value> = rpc.call("eth_getLogs", filter).await.unwrap_or_default();
+        logs.iter().any(|log| log["topics"][2].is_string())
+    };
+    althing_e2e::until("the message's execution", PATIENCE, is_executed).await?;
+    desk.browser.open(&format!("/groups/1/tx/{hash}")).await?;
+    let code = "await page.click('a.message'); await page.waitForURL('**/groups/2/tx/*');
+        await page.click('a.message'); await page.waitForURL('**/groups/1/tx/*'); return page.url()";
+    let url = desk.browser.run(code, json!([])).await?;
+    assert!(url.as_str().is_some_and(|it| it.ends_with(&hash)), "{url}");
+    desk.browser.open("/").await?;
+    desk.sees(&[("#group-1 .link", "Link to chain 663879682")]).await;
+    Ok(())
+}
+
 /// With a Hardhat artifact beside a malformed file.
 async fn transfer_is_decoded(edition: Edition) {
     let _room = room::enter().await;

@@ -40,6 +40,7 @@ mod java;
 mod key_backups;
 mod key_files;
 mod lifecycle;
+mod links;
 mod listen;
 mod lists;
 mod membership;

@@ -43,15 +43,30 @@ pub fn config(
 ///
 /// Fails if `pem` has text but no certificate.
 pub fn trusting(pem: &str) -> Result<ClientConfig, TrustError> {
+    trusting_as(pem, None)
+}
+
+/// Like [`trusting`], but presents the certificates and uses the private key in `own`, both in PEM, if a server asks for them.
+///
+/// # Errors
+///
+/// Also fails if the key is unusable or does not match the first certificate.
+pub fn trusting_as(pem: &str, own: Option<(&str, &str)>) -> Result<ClientConfig, TrustError> {
+    let certificates = |pem: &str| Vec::from_iter(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
+    let own = own.map(|(chain, key)| {
+        let chain = certificates(chain);
+        PrivateKeyDer::from_pem_slice(key.as_bytes()).map(|key| ClientCertificate { chain, key })
+    });
+    let own = own.transpose().map_err(|_| TrustError::NoKey)?;
     if pem.is_empty() {
-        return Ok(config(system_roots(), None)?);
+        return Ok(config(system_roots(), own)?);
     }
     let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
+    roots.add_parsable_certificates(certificates(pem));
     if roots.is_empty() {
         return Err(TrustError::NoCertificate);
     }
-    Ok(config(roots, None)?)
+    Ok(config(roots, own)?)
 }
 
 /// The reason why [`trusting`] has failed.
@@ -59,6 +74,8 @@ pub fn trusting(pem: &str) -> Result<ClientConfig, TrustError> {
 pub enum TrustError {
     #[error("it has no certificate in PEM")]
     NoCertificate,
+    #[error("the client's key is not a private key in PEM")]
+    NoKey,
     #[error(transparent)]
     Tls(#[from] rustls::Error),
 }

@@ -21,7 +21,7 @@ use crate::evm_hash::{code_hash, create_address, create2_address};
 use crate::footprint::{HOLDING_WORK, settle};
 use crate::host::{Host, check_code};
 use crate::recorder::StepObserver;
-use crate::{disk_reads, prices, rights, system, transfers};
+use crate::{delivery, disk_reads, prices, rights, system, transfers};
 
 /// Runs a transaction's top-level call frame and all nested frames, and returns the top-level result.
 ///
@@ -32,8 +32,12 @@ pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult
     let checkpoint = journal.checkpoint();
     // This only restores the journal's call depth, which tracers read. The checkpoint can still be reverted.
     journal.checkpoint_commit();
-    let mut result = run_frames(evm, first)?;
+    let signer = evm.ctx.tx.caller;
+    let result = run_frames(evm, first);
     let host = &mut evm.ctx;
+    // A delivery has replaced it.
+    host.tx.caller = signer;
+    let mut result = result?;
     check_code(host);
     settle(host);
     if host.chain.meter.excess().is_some() {
@@ -100,6 +104,7 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
             let counts_from_zero = depth > 0 && evm.precompiles.rules.options().fisco_semantics;
             set_create_address(&mut evm.ctx, inputs, counts_from_zero)?;
         }
+        delivery::prepare(&mut evm.ctx, &mut frame);
         let transfer = transfers::of_frame(&evm.ctx, &frame.frame_input);
         let result = match evm.frame_init(frame)? {
             ItemOrResult::Result(mut result) => {

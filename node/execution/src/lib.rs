@@ -45,6 +45,7 @@ mod block;
 mod call;
 mod context;
 mod delegation;
+mod delivery;
 mod denial;
 mod disk_reads;
 mod effects;
@@ -105,7 +106,7 @@ pub use stubs::Stubbed;
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, GovernanceStateError, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG,
     alive_call, alive_digest, calls_recover, carried_recovery, changed_governance, check_recovery, governance,
-    governance_from_slots, recover_call, recovery_signers, system_addresses, system_functions,
+    governance_from_slots, link_end, recover_call, recovery_signers, system_addresses, system_functions,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
 pub use values::VALUE_ACCOUNTS;

@@ -4,8 +4,8 @@ use althing_types::extension::{ExtensionName, ExtensionSetting};
 use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, NodeId};
 
-use crate::Role;
 use crate::access::AccessRule;
+use crate::{LinkSetting, Role};
 
 /// The configuration key for the protocol version, which can only be raised. FISCO has no such key.
 pub const PROTOCOL_VERSION: &str = "protocol_version";
@@ -31,6 +31,8 @@ pub enum Subject {
     Access(AccessRule),
     /// The version and the address of an extension.
     Extension(ExtensionName),
+    /// The link to the group with this EVM chain id.
+    Link(u64),
 }
 
 impl Subject {
@@ -61,6 +63,7 @@ impl Subject {
             Self::Permission(permission) => (6, vec![*permission as u8]),
             Self::Access(rule) => (7, rule.to_string().into_bytes()),
             Self::Extension(name) => (8, name.as_str().into()),
+            Self::Link(chain_id) => (9, chain_id.to_be_bytes().into()),
         }
     }
 
@@ -75,6 +78,7 @@ impl Subject {
             6 => Permission::from_number(u8::from_be_bytes(name.try_into().ok()?)).map(Self::Permission),
             7 => str::from_utf8(name).ok()?.parse().ok().map(Self::Access),
             8 => str::from_utf8(name).ok()?.parse().ok().map(Self::Extension),
+            9 => Some(Self::Link(u64::from_be_bytes(name.try_into().ok()?))),
             _ => None,
         }
     }
@@ -96,6 +100,8 @@ pub enum Value {
     Grantees(Grantees),
     /// The setting of an extension, or `None` if the group has never had it.
     Extension(Option<ExtensionSetting>),
+    /// The setting of a link, or `None` if the group has never had it.
+    Link(Option<Box<LinkSetting>>),
 }
 
 impl Value {
@@ -108,6 +114,7 @@ impl Value {
             Self::Flag(is) => vec![u8::from(*is)],
             Self::Grantees(grantees) => grantees.to_bytes(),
             Self::Extension(setting) => setting.map_or_default(|setting| setting.to_string().into_bytes()),
+            Self::Link(setting) => setting.as_ref().map_or_default(alloy_rlp::encode),
         }
     }
 
@@ -123,6 +130,7 @@ impl Value {
             (Subject::Operator(_) | Subject::Account(_) | Subject::Access(_), [is @ (0 | 1)]) => {
                 Some(Self::Flag(*is == 1))
             }
+            (Subject::Link(_), _) => Some(Self::Link(Some(alloy_rlp::decode_exact(bytes).ok()?))),
             (Subject::Extension(_), _) => Some(Self::Extension(Some(str::from_utf8(bytes).ok()?.parse().ok()?))),
             _ => None,
         }
@@ -150,6 +158,8 @@ pub enum ChangeRequest {
     Access(AccessRule, bool),
     /// Switch an extension on, change its version, or switch it off.
     Extension(ExtensionSetting),
+    /// Open, reopen or close this group's end of a link.
+    Link(Box<LinkSetting>),
 }
 
 impl ChangeRequest {
@@ -167,6 +177,9 @@ impl ChangeRequest {
                 Self::Permission(*permission, grantees.clone())
             }
             (Subject::Access(rule), Value::Flag(is_set)) => Self::Access(rule.clone(), *is_set),
+            (Subject::Link(chain_id), Value::Link(Some(setting))) if setting.peer.chain_id == *chain_id => {
+                Self::Link(setting.clone())
+            }
             (Subject::Extension(name), Value::Extension(Some(setting))) if setting.name == *name => {
                 Self::Extension(*setting)
             }
@@ -186,6 +199,7 @@ impl ChangeRequest {
             Self::Permission(permission, _) => Subject::Permission(*permission),
             Self::Access(rule, _) => Subject::Access(rule.clone()),
             Self::Extension(setting) => Subject::Extension(setting.name),
+            Self::Link(setting) => Subject::Link(setting.peer.chain_id),
         }
     }
 
@@ -198,6 +212,7 @@ impl ChangeRequest {
             Self::Operator(_, is) | Self::Frozen(_, is) | Self::Access(_, is) => Value::Flag(*is),
             Self::Permission(_, grantees) => Value::Grantees(grantees.clone()),
             Self::Extension(setting) => Value::Extension(Some(*setting)),
+            Self::Link(setting) => Value::Link(Some(setting.clone())),
         }
     }
 

@@ -9,6 +9,7 @@ use althing_types::extension::Extensions;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
+use crate::LinkSetting;
 use crate::open::{StoredChange, StoredProposal};
 use crate::permissions::PermissionRow;
 use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, LeaseWaiter, Proven};
@@ -71,6 +72,8 @@ struct Document {
     line: Vec<LeaseWaiterRow>,
     /// Omitted if it would have only empty lists.
     extensions: Option<ExtensionsRow>,
+    /// Omitted if the group has never had a link.
+    links: Option<Vec<LinkSetting>>,
 }
 
 #[derive(Default, RlpEncodable, RlpDecodable)]
@@ -263,6 +266,7 @@ impl Governance {
             access_changes: self.access_changes,
             voided: self.voided.iter().map(voided_row).collect(),
             extensions,
+            links: (!self.links.is_empty()).then(|| self.links.values().copied().collect()),
         };
         let mut bytes = vec![LAYOUT];
         document.encode(&mut bytes);
@@ -370,6 +374,12 @@ impl Document {
             frozen,
             permissions,
             extensions: Extensions::parse(&extensions.settings).map_err(|_| DecodeError::Form("an extension"))?,
+            links: self
+                .links
+                .into_iter()
+                .flatten()
+                .map(|it| (it.peer.chain_id, it))
+                .collect(),
             attested_proposal: extensions.attested_proposal.first().copied(),
             sealers_changed_at: Some(self.sealers_changed_at).filter(|height| *height != 0),
             events: vec![],

@@ -26,6 +26,7 @@
 //! - `membership`, `config`, `permissions`, `version` and `extension` have the rules for roles, settings, permissions,
 //!   the protocol version and the users' own system contracts.
 //! - `access` defines the rules about single contracts and tables that votes can change.
+//! - `link` defines the settings of links to other groups.
 //! - `proof` records liveness attestations, and `lease` grants leases.
 //! - `recovery` restarts a group that has permanently lost its quorum.
 //! - `event` and `refusal` are the results of calls.
@@ -41,6 +42,7 @@ mod extension;
 pub mod fisco_abi;
 mod lease;
 mod limits;
+mod link;
 pub mod logs;
 mod membership;
 mod notation;
@@ -68,6 +70,7 @@ pub use event::{Event, GovernanceOutcome, LapseReason};
 pub use extension::AwaitedExtension;
 pub use lease::{LEASE_MS_MAX, LeaseRequest, TURN_MS};
 pub use limits::GovernanceLimits;
+pub use link::{LinkError, LinkPeer, LinkSetting, SolePower, TRUST_DAYS_MAX};
 pub use membership::PendingChange;
 pub use notation::ChangeSyntaxError;
 pub use open::{OpenProposal, PassedProposal};

@@ -26,6 +26,8 @@ impl GovernanceLimits {
     /// The maximum number of nodes and seats that votes have ever changed, beyond which no new one is admitted. Their
     /// change counters are never deleted either.
     pub const NODES_AND_SEATS: usize = 2_048;
+    /// The maximum number of links, including closed ones.
+    pub const LINKS: usize = 32;
     /// The maximum length of the reason in a node-restart lease request, in bytes.
     pub const REASON_BYTES: usize = 128;
     /// The maximum size of the encoded governance state, in bytes. It fits everything else at its limit.

@@ -10,14 +10,14 @@ use althing_types::Address;
 use althing_types::extension::{ExtensionError, ExtensionSetting};
 use althing_types::permissions::{Grantees, PermissionError};
 
-use crate::{AccessRuleError, Change, ChangeRequest, Role, Subject, Value};
+use crate::{AccessRuleError, Change, ChangeRequest, LinkError, LinkPeer, LinkSetting, Role, Subject, Value};
 
 /// The reason why a text is not a [`Change`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeSyntaxError {
     #[error(
-        "a change is its number, then node, seat, threshold, configuration, operator, frozen, permission, access or \
-         extension, then the subject's name and the new value, as in \"1 operator 0x… false\""
+        "a change is its number, then node, seat, threshold, configuration, operator, frozen, permission, access, \
+         extension or link, then the subject's name and the new value, as in \"1 operator 0x… false\""
     )]
     Form,
     #[error("a nodeID has 128 hex digits")]
@@ -30,6 +30,8 @@ pub enum ChangeSyntaxError {
     Rule(#[from] AccessRuleError),
     #[error(transparent)]
     Extension(#[from] ExtensionError),
+    #[error(transparent)]
+    Link(#[from] LinkError),
 }
 
 impl fmt::Display for Subject {
@@ -44,6 +46,7 @@ impl fmt::Display for Subject {
             Self::Permission(permission) => write!(f, "permission {permission}"),
             Self::Access(rule) => write!(f, "access {rule}"),
             Self::Extension(name) => write!(f, "extension {name}"),
+            Self::Link(chain_id) => write!(f, "link {chain_id}"),
         }
     }
 }
@@ -66,6 +69,9 @@ impl fmt::Display for Change {
             Value::Flag(flag) => write!(f, "{flag}"),
             Value::Grantees(grantees) => write!(f, "{grantees}"),
             Value::Extension(setting) => setting.map_or(Ok(()), |it| write!(f, "{} {}", it.version, it.address)),
+            Value::Link(setting) => setting.map_or(Ok(()), |it| {
+                write!(f, "{} {} {}", it.trust_days, it.generation, it.peer)
+            }),
         }?;
         if self.force { f.write_str(" force") } else { Ok(()) }
     }
@@ -97,6 +103,17 @@ impl FromStr for Change {
                 ChangeRequest::Permission(permission, Grantees::parse(permission, entries)?)
             }
             ["access", rule, flag] => ChangeRequest::Access(rule.parse()?, parse(flag)?),
+            ["link", chain_id, trust_days, generation, peer] => {
+                let peer: LinkPeer = peer.parse()?;
+                if peer.chain_id != parse::<u64>(chain_id)? {
+                    return Err(LinkError::Peer.into());
+                }
+                ChangeRequest::Link(Box::new(LinkSetting {
+                    peer,
+                    trust_days: parse(trust_days)?,
+                    generation: parse(generation)?,
+                }))
+            }
             ["extension", name, version, address] => ChangeRequest::Extension(ExtensionSetting {
                 name: name.parse()?,
                 version: parse(version)?,

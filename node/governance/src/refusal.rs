@@ -165,6 +165,9 @@ pub enum GovernanceRefusal {
     /// The extension does not fit beside the group's other extensions and contracts.
     #[error(transparent)]
     Extension(#[from] ExtensionError),
+    /// The setting of a link is not allowed in this group.
+    #[error(transparent)]
+    Link(#[from] crate::LinkError),
     /// A liveness attestation does not cover the extensions in force.
     #[error("the liveness attestation is for other extensions than the group has")]
     OtherExtensions,
@@ -216,6 +219,7 @@ impl GovernanceRefusal {
             | Self::PauseRequired(_)
             | Self::SeatCannotBeFrozen(_)
             | Self::Extension(_)
+            | Self::Link(_)
             | Self::OtherExtensions
             | Self::Recovery(_) => -50_000,
         }

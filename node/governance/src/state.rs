@@ -9,6 +9,7 @@ use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
 use crate::change::PROTOCOL_VERSION;
+use crate::link::LinkSetting;
 use crate::open::{Scope, StoredProposal};
 use crate::records::{ApprovedChange, LapsedChange, Lease, LeaseWaiter, Proven};
 use crate::{
@@ -60,6 +61,8 @@ pub struct Governance {
     pub(crate) frozen: BTreeSet<Address>,
     pub(crate) permissions: Permissions,
     pub(crate) extensions: Extensions,
+    /// The links to other groups, by the peer's EVM chain id.
+    pub(crate) links: BTreeMap<u64, LinkSetting>,
     /// The proposal of an extension that was awaited when the latest liveness attestation arrived.
     pub(crate) attested_proposal: Option<ProposalId>,
     /// The height of the last block that changed the sealer set, with effect from the following block.
@@ -104,10 +107,16 @@ impl Governance {
             frozen: BTreeSet::new(),
             permissions: genesis.permissions.clone(),
             extensions: genesis.extensions,
+            links: BTreeMap::new(),
             attested_proposal: None,
             sealers_changed_at: None,
             events: vec![],
         }
+    }
+
+    /// Returns the links that votes have opened, also those that are closed again, by the peer's chain id.
+    pub const fn links(&self) -> &BTreeMap<u64, LinkSetting> {
+        &self.links
     }
 
     /// Returns the group's genesis hash, which distinguishes its proposals' ids and signatures from those of other groups.
@@ -290,6 +299,7 @@ impl Governance {
             Subject::Access(_) => Value::Flag(false),
             Subject::Permission(permission) => Value::Grantees(self.permissions.get(*permission).clone()),
             Subject::Extension(name) => Value::Extension(self.extensions.get(name)),
+            Subject::Link(chain_id) => Value::Link(self.links.get(chain_id).copied().map(Box::new)),
         }
     }
 

@@ -125,6 +125,7 @@ impl<'a> Combined<'a> {
             ChangeRequest::Weight(..)
             | ChangeRequest::Threshold(_)
             | ChangeRequest::Permission(..)
+            | ChangeRequest::Link(_)
             | ChangeRequest::Extension(_) => true,
             ChangeRequest::Access(rule, _) => rule.contract().is_some(),
             _ => false,
@@ -143,6 +144,14 @@ impl<'a> Combined<'a> {
             }),
             ChangeRequest::Config(key, value) if key == PROTOCOL_VERSION => self.before.check_version(value),
             ChangeRequest::Extension(setting) => self.before.check_extension(*setting),
+            ChangeRequest::Link(setting) => {
+                let old = self.before.links.get(&setting.peer.chain_id);
+                if old.is_none() && !setting.is_open() {
+                    return Err(GovernanceRefusal::NoChange);
+                }
+                setting.check(old, self.before.genesis, self.before.fault_model)?;
+                check_limit("links", self.after.links.len(), GovernanceLimits::LINKS)
+            }
             ChangeRequest::Operator(account, true) if self.after.seats.contains_key(account) => {
                 Err(GovernanceRefusal::SeatCannotBeOperator(*account))
             }

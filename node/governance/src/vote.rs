@@ -280,6 +280,7 @@ impl Governance {
             ChangeRequest::Extension(setting) => {
                 self.extensions = self.extensions.with(*setting).unwrap_or(self.extensions)
             }
+            ChangeRequest::Link(setting) => drop(self.links.insert(setting.peer.chain_id, **setting)),
             // Roles change in steps, and the system contract that received the vote stores an access rule itself.
             ChangeRequest::Role(..) | ChangeRequest::Access(..) => {}
         }

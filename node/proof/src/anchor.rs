@@ -78,6 +78,14 @@ impl TrustAnchor {
         })
     }
 
+    /// Trusts what `client` knows about a group of this `edition`. All changes in a proof must be later, as for a genesis.
+    pub const fn of_client(client: LightClient, edition: Cryptography) -> Self {
+        Self {
+            client,
+            origin: Origin::Genesis(edition),
+        }
+    }
+
     /// Returns the group's genesis hash. A checkpoint only claims it.
     pub const fn genesis_hash(&self) -> B256 {
         self.client.genesis

@@ -5,7 +5,7 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_types::block::header_hash;
 use althing_types::codec::SEALERS_MAX;
 use althing_types::recovery::RecoveredHeight;
-use althing_types::{Bytes, CommitCertificate, HashFn, Header, NodeId, Recovery, SealerSet, Section};
+use althing_types::{B256, Bytes, CommitCertificate, HashFn, Header, NodeId, Recovery, SealerSet, Section};
 
 use crate::ProofError;
 
@@ -58,6 +58,14 @@ pub struct NewSealers {
     pub recovery: Option<RecoveredHeight>,
 }
 
+/// Decodes joined nodeIDs. Returns `None` unless they are a sealer set in its order, and have the hash `expected`.
+pub fn sealers_with_hash(joined: &[u8], expected: B256, hash: HashFn) -> Option<SealerSet> {
+    let nodes = joined.as_chunks().0.iter().take(SEALERS_MAX);
+    let sealers = SealerSet::new(nodes.copied().map(NodeId::new).collect());
+    // The second hash rules out another order, repeats and further bytes.
+    (!sealers.is_empty() && sealers.hash(hash) == expected && hash(joined) == expected).then_some(sealers)
+}
+
 impl Change {
     /// Decodes the new sealers, without verifying the certificate of the block.
     ///
@@ -67,13 +75,8 @@ impl Change {
     pub fn new_sealers(&self, hash: HashFn) -> Result<NewSealers, ProofError> {
         let header = &self.block.header;
         if self.recovery.is_empty() {
-            let nodes = self.sealers.as_chunks().0.iter().take(SEALERS_MAX);
-            let sealers = SealerSet::new(nodes.copied().map(NodeId::new).collect());
-            // The second hash rules out another order, repeats and further bytes.
-            let named = self.block.section.next_sealers;
-            if sealers.is_empty() || sealers.hash(hash) != named || hash(&self.sealers) != named {
-                return Err(ProofError::OtherSealers(header.number));
-            }
+            let sealers = sealers_with_hash(&self.sealers, self.block.section.next_sealers, hash);
+            let sealers = sealers.ok_or(ProofError::OtherSealers(header.number))?;
             return Ok(NewSealers {
                 first: header.number.saturating_add(1),
                 sealers,

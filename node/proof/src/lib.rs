@@ -18,7 +18,7 @@ mod receipt;
 
 pub use anchor::{AnchorError, TrustAnchor};
 pub use block::{BlockProof, PROOF_CHANGES_MAX, ProvenBlock};
-pub use certified::{Certified, Change, NewSealers};
+pub use certified::{Certified, Change, NewSealers, sealers_with_hash};
 pub use error::ProofError;
 pub use light_client::LightClient;
 pub use path::MerklePath;

@@ -28,6 +28,8 @@ counts! {
     later_views: "blocks decided after a failed round",
     overlaps: "blocks built or verified while their parent was being written",
     transactions: "transactions committed",
+    link_messages: "messages of another group executed",
+    frozen_links: "links frozen after a loss of blocks",
     faulty_transactions: "transactions that a leader found faulty",
     membership_changes: "changes of the sealers",
     committee_changes: "changes of the seats or the threshold",

@@ -11,6 +11,7 @@ use althing_types::{BLOCK_LIMIT_BLOCKS, FaultModel, Genesis, GroupId, NodeId, Se
 use clap::ValueEnum;
 
 use crate::env::suite::{Crypto, IDENTITIES_MAX};
+use crate::invariants::links::RECIPIENTS;
 use crate::random::Random;
 use crate::swarm::{Fault, Feature, Selection};
 use crate::trace::Verbosity;
@@ -127,6 +128,9 @@ impl Plan {
         plan.sealers = sealers;
         plan.selected = selected;
         plan.draw_chain_settings(random);
+        if plan.has(Feature::Links) {
+            plan.add_recipients();
+        }
         plan.configs = (0..nodes).map(|_| plan.draw_node_settings(random)).collect();
         plan
     }
@@ -175,6 +179,16 @@ impl Plan {
         if has(Feature::Retention) {
             self.history += BLOCK_LIMIT_BLOCKS + 10;
         }
+    }
+
+    /// Puts the contracts that receive messages into the genesis. The clients' account gets no coins then.
+    fn add_recipients(&mut self) {
+        let accounts = RECIPIENTS.map(|(address, code)| AccountText {
+            address: format!("{address:#x}"),
+            code: Some(alloy_primitives::hex::encode_prefixed(code)),
+            ..AccountText::default()
+        });
+        self.genesis.accounts = Vec::from(accounts).try_into().expect("these contracts are valid");
     }
 
     fn draw_node_settings(&self, random: &mut Random) -> GroupConfig {
@@ -263,13 +277,22 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     }
 
     let mut features: BTreeSet<Feature> = options.features.iter().copied().collect();
-    let is_drawn = |feature: &&Feature| random.per_mille(chance_of(**feature));
+    let is_drawn = |feature: &&Feature| **feature != Feature::Links && random.per_mille(chance_of(**feature));
     features.extend(Feature::value_variants().iter().filter(is_drawn));
     let all_protocols = PROTOCOLS.map(|(protocol, _)| protocol);
-    let named: Vec<Feature> = all_protocols
+    let mut named: Vec<Feature> = all_protocols
         .into_iter()
         .filter(|protocol| features.remove(protocol))
         .collect();
+    if features.contains(&Feature::Links) {
+        // A gateway verifies the peer's signatures on the real curves, and accepts no certificate of Raft.
+        features.insert(Feature::RealSignatures);
+        features.retain(|it| !matches!(it, Feature::Retention | Feature::GenesisSnapshot));
+        named.retain(|it| *it != Feature::Raft);
+        if named.is_empty() {
+            named = vec![Feature::Pbft, Feature::Aura];
+        }
+    }
     features.extend(random.choose(if named.is_empty() { all_protocols.into() } else { named }));
     if features.contains(&Feature::Retention) {
         features.insert(Feature::Snapshots);
@@ -297,7 +320,7 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
 /// The probability of a feature, per mille. The rare ones take much time.
 const fn chance_of(feature: Feature) -> u64 {
     match feature {
-        Feature::Pbft | Feature::Raft | Feature::Aura | Feature::Recovery => 0,
+        Feature::Pbft | Feature::Raft | Feature::Aura | Feature::Recovery | Feature::Links => 0,
         Feature::RealSignatures => 20,
         Feature::Retention => 25,
         Feature::Documents => 80,

@@ -59,6 +59,8 @@ pub enum Feature {
     Backlog,
     /// Clients deploy and call generated programs, which move coins and use the system contracts.
     Programs,
+    /// A second group runs beside the first. Their clients exchange messages over a link, with honest and hostile relayers.
+    Links,
 }
 
 /// Something that goes wrong.
@@ -142,10 +144,13 @@ pub enum Fault {
 
 impl Feature {
     /// Whether this feature can occur together with a fault. Raft tolerates no liar, and neither does a founder that is still alone.
+    /// A link waits for as long as a group's time is ahead, which may be a month after a jump of its clocks.
     pub(crate) const fn allows(self, fault: Fault) -> bool {
         !matches!(
             (self, fault),
-            (Self::Raft, Fault::Liar | Fault::LyingFounder) | (Self::NewGroup, Fault::LyingFounder | Fault::FalseChain)
+            (Self::Raft, Fault::Liar | Fault::LyingFounder)
+                | (Self::NewGroup, Fault::LyingFounder | Fault::FalseChain)
+                | (Self::Links, Fault::ClockJump)
         )
     }
 }

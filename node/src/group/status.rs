@@ -2,13 +2,13 @@
 //! status to decide whether a node may be restarted.
 
 use althing_consensus::ConsensusStatus;
-use althing_execution::governance;
+use althing_execution::{governance, link_end};
 use althing_governance::Subject;
 use althing_network::{DialTarget, NetworkHandle};
 use althing_replica::txpool::STANDSTILL_MS;
 use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
-use althing_types::status::{GroupRole, GroupStatus};
+use althing_types::status::{GroupRole, GroupStatus, LinkStatus};
 use anyhow::{anyhow, bail};
 
 use super::Group;
@@ -101,6 +101,19 @@ impl Group {
         why.map_or(Ok(()), |why| Err(anyhow!("group {}: {why}", self.id())))
     }
 
+    /// Returns the state of the group's links. An unreadable state gives none, and is reported when the next block halts the group.
+    fn links(&self) -> Vec<LinkStatus> {
+        let state = self.ledger().state_latest();
+        let peers = governance(&state)
+            .ok()
+            .flatten()
+            .map_or_default(|it| it.links().clone());
+        let ends = peers
+            .into_keys()
+            .filter_map(|peer| link_end(&state, peer).ok().flatten());
+        ends.map(|end| end.status()).collect()
+    }
+
     /// Returns the group's status, as `althing_status` reports it.
     pub fn status(&self) -> GroupStatus {
         let consensus = self.consensus();
@@ -161,6 +174,7 @@ impl Group {
             live: live.into_iter().collect(),
             silent: self.silent_sealers().into_iter().collect(),
             slow_sealers: self.slow_sealers(),
+            links: self.links(),
             on_other_branches: self.members_on_other_branches(),
             peers: consensus.connected.len() as u64,
             blocks_behind: sync.highest.map_or(0, |it| it.height.saturating_sub(head.height)),

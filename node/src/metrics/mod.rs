@@ -1,7 +1,8 @@
 //! Names, units and help texts of all node metrics. Labels are group ids or values from a fixed set, never identities.
-//! The exceptions, with a bounded number of series, are in `faulty` and `slow_sealers`.
+//! The exceptions, with a bounded number of series, are in `faulty`, `links` and `slow_sealers`.
 
 mod faulty;
+mod links;
 mod slow_sealers;
 pub(crate) mod store;
 
@@ -21,6 +22,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use self::faulty::FaultyTransactions;
+use self::links::Links;
 use self::slow_sealers::SlowSealers;
 use crate::os::disk::file_system_of;
 
@@ -59,6 +61,7 @@ struct Families {
     fork: ByGroup<Gauge>,
     faulty: FaultyTransactions,
     slow_sealers: SlowSealers,
+    links: Links,
     height: ByGroup<Gauge>,
     highest: ByGroup<Gauge>,
     syncing: ByGroup<Gauge>,
@@ -121,6 +124,7 @@ impl NodeMetrics {
         let families = Families::new();
         families.faulty.register(registry);
         families.slow_sealers.register(registry);
+        families.links.register(registry);
         let registry = registry.sub_registry_with_prefix("althing");
         families.register_blocks(registry);
         families.register_sampled(registry);
@@ -189,6 +193,7 @@ impl Families {
             fork: Family::default(),
             faulty: FaultyTransactions::default(),
             slow_sealers: SlowSealers::default(),
+            links: Links::default(),
             height: Family::default(),
             highest: Family::default(),
             syncing: Family::default(),
@@ -510,6 +515,7 @@ impl Metrics {
         set(&f.in_sync, u64::from(status.in_sync));
         set(&f.ready, u64::from(status.not_ready.is_none()));
         f.slow_sealers.set(self.group, &status.slow_sealers);
+        f.links.set(self.group, &status.links);
     }
 
     /// Resets the gauges of a stopped or removed group.
@@ -528,6 +534,7 @@ impl Metrics {
             family.get_or_create(&label).set(0);
         }
         f.slow_sealers.set(self.group, &[]);
+        f.links.set(self.group, &[]);
     }
 
     /// Sets the gauge that shows whether this sealer casts no votes because it may have lost earlier ones.

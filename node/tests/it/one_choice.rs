@@ -16,7 +16,7 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 18] = [
+const ABOUT_EDITIONS: [(&str, &str); 19] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     (
@@ -49,6 +49,10 @@ const ABOUT_EDITIONS: [(&str, &str); 18] = [
     (
         "execution/src/genesis_snapshot/constructor.rs",
         "runs a constructor as Parity would, and is in no node's path",
+    ),
+    (
+        "link/src/peer.rs",
+        "verifies the proofs of a peer, which may have the other edition",
     ),
     ("types/src/config/node.rs", "names their files"),
     ("types/src/genesis/mod.rs", "has the default"),

@@ -168,6 +168,9 @@ pub struct GroupStatus {
     /// The sealers whose turns as the leader have lately taken much longer than those of the others.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub slow_sealers: Vec<SlowSealer>,
+    /// The links to other groups, in the order of their chain ids.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub links: Vec<LinkStatus>,
     /// The connected members that announce another block than this node has at that height.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub on_other_branches: Vec<NodeId>,
@@ -189,6 +192,32 @@ pub struct GroupStatus {
     /// The latest transactions that have made the execution of a block fail on this node, oldest first (ADR 0120).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faulty_transactions: Vec<FaultyTransaction>,
+}
+
+/// A group's end of a link to another group (docs/guides/links.md). Times are in milliseconds since 1970.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct LinkStatus {
+    /// The peer's EVM chain id.
+    pub chain_id: u64,
+    /// Whether a vote has closed the link.
+    pub closed: bool,
+    /// The reason why the link is frozen, if it is.
+    pub frozen: Option<String>,
+    /// Whether it is frozen because a group has lost messages, which only a new generation repairs.
+    pub has_lost_messages: bool,
+    /// The number that both ends must share.
+    pub generation: u32,
+    /// The number of sent messages whose arrival the peer has not confirmed.
+    pub unacknowledged: u64,
+    /// The time since which none of those has been confirmed.
+    pub backlog_since_ms: Option<u64>,
+    /// The number of received messages that have not been executed successfully.
+    pub unexecuted: u64,
+    /// The time of the peer's newest announcement, or of the vote that has opened the link.
+    pub announced_ms: u64,
+    /// The time at which the link expires without a newer announcement.
+    pub expires_ms: u64,
 }
 
 /// A sealer that keeps transactions waiting much longer than the other sealers do when it is the leader.

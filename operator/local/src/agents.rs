@@ -23,9 +23,9 @@ use althing_planner::plan::{Identity, NamespacePlan, PodProblem, PodProblemKind,
 #[derive(Clone, Debug)]
 pub struct LocalAgent {
     pub name: AgentName,
-    /// The process id of the bridge agent (relayer), or `None` if it is not running.
+    /// The process id of the bridge agent, or `None` if it is not running.
     pub pid: Option<u32>,
-    /// The loopback port on which the bridge agent (relayer) serves its status and metrics.
+    /// The loopback port on which the bridge agent serves its status and metrics.
     pub port: u16,
     /// The file that captures standard output and error.
     pub output: PathBuf,
@@ -36,6 +36,7 @@ impl Runner {
         Stateless {
             program: PROGRAM,
             folder: self.layout.agent(namespace, name),
+            listens: true,
         }
     }
 
@@ -139,10 +140,10 @@ impl Runner {
         let key = apply::private_key(&self.layout, namespace, &Identity::Agent(name.clone()))?;
         let config = agent.config.render();
         let folder = self.layout.agent(namespace, name);
-        let endpoints = agent.endpoints_secret.as_deref().map(UserSecret::endpoints);
+        let endpoints = UserSecret::endpoints(&agent.endpoints_secret);
         let mut has_changed = user_secrets::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
         has_changed |= user_secrets::update_private_file(&folder.join(CONFIG_FILE), Some(config.as_bytes()))?;
-        has_changed |= user_secrets::write_files(&folder, all, namespace, endpoints.as_slice())?;
+        has_changed |= user_secrets::write_files(&folder, all, namespace, &[endpoints])?;
         // Link instead of copying, because a node generates a new token at each start.
         for node in &agent.nodes {
             let token = self.layout.data(namespace, node).join(ADMIN_TOKEN_FILE);

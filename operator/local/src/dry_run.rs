@@ -130,7 +130,7 @@ fn copy_folder(from: &Path, to: &Path, relative: &Path) -> Result<(), LocalError
     durable::make_folder(&to.join(relative))?;
     let parts: Vec<_> = relative.iter().filter_map(|it| it.to_str()).collect();
     let has_files = match parts[..] {
-        [_, "nodes", _, "data", _] | [_, "nodes" | "agents" | "signers", _, "log"] => return Ok(()),
+        [_, "nodes", _, "data", _] | [_, "nodes" | "agents" | "relayers" | "signers", _, "log"] => return Ok(()),
         [_, "nodes", _, "data"] => false,
         _ => true,
     };

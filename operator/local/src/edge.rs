@@ -127,6 +127,8 @@ pub struct LocalEdge {
     start_failures: BTreeMap<NodeName, String>,
     /// The SHA-256 digest of the bridge agent's executable. It is computed once, when first needed.
     agent_program: Option<String>,
+    /// The same for the executable that relayers run.
+    relayer_program: Option<String>,
     signers: signers::Signers,
     children: Children,
     reap_timeout: Duration,
@@ -232,6 +234,7 @@ impl LocalEdge {
             accepted_program: None,
             start_failures: BTreeMap::new(),
             agent_program: None,
+            relayer_program: None,
             signers: signers::Signers::default(),
             children: Children::default(),
             reap_timeout: settings.reap_timeout,
@@ -494,6 +497,9 @@ impl LocalEdge {
             of_agents.extend(runner.stop_agents(&namespace, |_| true)?);
         }
         let agents = of_agents.len();
+        for namespace in view.namespaces()? {
+            of_agents.extend(runner.stop_relayers(&namespace, |_| true)?);
+        }
         let ended = std::thread::scope(|scope| {
             let stops: Vec<_> = nodes
                 .iter()
@@ -672,6 +678,7 @@ impl Apply for LocalEdge {
                 self.runner.end(namespace, &found.process.node)?;
             }
             self.runner.stop_agents(namespace, |_| true)?;
+            self.runner.stop_relayers(namespace, |_| true)?;
             return checked;
         }
         self.may_start |= starts;
@@ -700,6 +707,11 @@ impl Apply for LocalEdge {
         if self.agent_program.is_none() && !plan.desired.agents.is_empty() {
             self.agent_program = program::sha256(&self.runner.agent_binary()).ok();
         }
+        if self.relayer_program.is_none() && !plan.desired.relayers.is_empty() {
+            self.relayer_program = program::sha256(&self.runner.binary.with_file_name("althing")).ok();
+        }
+        let program = self.relayer_program.as_deref();
+        self.runner.run_relayers(all, plan, program, &mut self.children)?;
         let program = self.agent_program.as_deref();
         self.runner.run_agents(all, plan, program, &mut self.children)
     }

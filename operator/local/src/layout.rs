@@ -20,6 +20,7 @@
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       the settings, pid, start time and boot id of the process
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
+//!     relayers/<group>.<chain>/   own/ and peer/ with keys and endpoints, relayer.json, process.json (all 0600), and log/
 //!     signers/<kind>.<owner>/     signer.key, hsm/pin, token, process.json (all 0600), log/
 //!     accepted.json               the last accepted spec of each object
 //!     access.json                 each agency's record of client keys and revocations
@@ -203,6 +204,11 @@ impl Layout {
     /// Returns the folder that contains the folders of a namespace's bridge agents.
     pub fn agents(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("agents")
+    }
+
+    /// Returns the folder that contains the folders of a namespace's relayers.
+    pub fn relayers(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("relayers")
     }
 
     /// Returns a bridge agent's working directory.

@@ -23,7 +23,7 @@
 //! - `place` and `ports` assign addresses and ports to nodes.
 //! - `apply` executes a plan's steps, using `keys` and `certificates`.
 //! - `brought` imports private keys from Secrets, and `user_secrets` writes other Secrets as files.
-//! - `nodes` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
+//! - `nodes` starts and stops nodes, and `agents` and `relayers` do so for bridge agents and the relayers of links. They build on `process` (operating
 //!   system calls), `record` (pid files) and `program` (digests of executables).
 //! - `supervisor` has the record of the process that reconciles in the background, `requests` what commands ask of it,
 //!   and `children` the back-off with which it restarts processes.
@@ -53,6 +53,7 @@ mod ports;
 mod process;
 mod program;
 mod record;
+mod relayers;
 mod requests;
 mod signers;
 mod stateless;

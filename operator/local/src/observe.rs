@@ -68,6 +68,7 @@ pub(super) fn observe(runner: &Runner, namespace: &Namespace) -> Result<Observed
         },
         services: ObservedServices {
             agents: runner.observe_agents(namespace)?,
+            relayer_problems: runner.relayer_problems(namespace)?,
             ..ObservedServices::default()
         },
         nodes: ObservedNodes {

@@ -41,6 +41,7 @@ impl Runner {
         Stateless {
             program: PROGRAM,
             folder: self.layout.signers(namespace).join(name.as_str()),
+            listens: true,
         }
     }
 

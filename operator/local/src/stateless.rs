@@ -1,4 +1,4 @@
-//! Starts, finds and stops the process of a program that keeps no data: a bridge agent or the signer of an HSM. Each runs
+//! Starts, finds and stops the process of a program that keeps no data: a bridge agent, a relayer or the signer of an HSM. Each runs
 //! in a folder of its own, which has its files, its output and a record of its process.
 
 use std::net::{SocketAddr, TcpListener};
@@ -32,9 +32,11 @@ pub(super) struct Record {
 /// One process of a stateless program.
 #[derive(Debug)]
 pub(super) struct Stateless {
-    /// The name of the executable, which is beside that of the node.
+    /// The name of the executable, which is beside that of the node or of this process.
     pub program: &'static str,
     pub folder: PathBuf,
+    /// Whether the program listens at its address, which a start then waits for.
+    pub listens: bool,
 }
 
 impl Stateless {
@@ -114,7 +116,11 @@ impl Stateless {
             };
             durable::write_json(&self.folder.join(RECORD_FILE), &record, Mode::Private)
         };
-        let binary = runner.binary.with_file_name(self.program);
+        let beside_node = runner.binary.with_file_name(self.program);
+        let beside_own = std::env::current_exe().ok().map(|it| it.with_file_name(self.program));
+        let binary = beside_own
+            .filter(|it| it.is_file() && !beside_node.is_file())
+            .unwrap_or(beside_node);
         if !binary.is_file() {
             let why = format!(
                 "{} is missing; copy it there from the release archive, or build it (cargo build -p {})",
@@ -130,7 +136,8 @@ impl Stateless {
             Err(error) => return write(None, Some(error.to_string())),
         };
         let started = Instant::now();
-        while started.elapsed() < runner.start_timeout
+        while self.listens
+            && started.elapsed() < runner.start_timeout
             && matches!(child.try_wait(), Ok(None))
             && !health::is_listening(listen, port)
         {

@@ -41,8 +41,12 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
     });
     let of_bridges = manifests.bridges.iter().flat_map(|(name, bridge)| {
         let of_signers = bridge.spec.signers.iter().flat_map(|it| &it.endpoints_secret_name);
-        let secrets = of_signers.chain(&bridge.spec.foreign.endpoints_secret_name);
+        let secrets = of_signers.chain([&bridge.spec.foreign.endpoints_secret_name]);
         secrets.map(|secret| (ObjectRef::Bridge(name.clone()), UserSecret::endpoints(secret)))
+    });
+    let of_relayers = manifests.relayers().filter_map(|(group, relayer)| {
+        let secret = UserSecret::peer_endpoints(relayer.endpoints_secret_name.as_ref()?);
+        Some((ObjectRef::Group(group.clone()), secret))
     });
     let of_signers = manifests.signers();
     let of_signers = of_signers.map(|(name, hsm)| (ObjectRef::from(&name), UserSecret::hsm(&hsm.secret_name)));
@@ -53,6 +57,7 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
     of_nodes
         .chain(of_consortium)
         .chain(of_bridges)
+        .chain(of_relayers)
         .chain(of_signers)
         .filter_map(|(user, secret)| fault(all, namespace, &secret).map(|fault| ((user, secret), fault)))
         .collect()

@@ -4,9 +4,12 @@
 //! the agency's applications and administrators, and those that the agency's nodes show to clients. Neither the registrar
 //! nor another agency can therefore pose as one of these nodes (ADR 0028).
 
+use althing_crds::v1alpha1::GroupRelayer;
+
 use crate::manifest::NamespaceManifests;
-use crate::name::{AgencyName, AgentName, BridgeName, NodeName, SignerName, SignerOwner};
+use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName, SignerName, SignerOwner};
 use crate::plan::Identity;
+use crate::plan::relayer::EDITIONS;
 
 /// The names of the TLS files of a node's client ports, relative to its configuration folder.
 pub mod files {
@@ -27,7 +30,18 @@ impl NamespaceManifests {
     pub fn keys_of_agency(&self, agency: &AgencyName) -> impl Iterator<Item = Identity> {
         let always = [Identity::AgencyCa, Identity::Governance, Identity::Sdk, Identity::Admin];
         let always = always.map(|kind| kind(agency.clone()));
-        always.into_iter().chain([Identity::ClientAuthority(agency.clone())])
+        let has_relayer = self.relayers().any(|(_, it)| it.agency == agency.as_str());
+        let of_relayers = has_relayer.then(|| EDITIONS.map(|edition| Identity::relayer(agency, edition)));
+        let always = always.into_iter().chain([Identity::ClientAuthority(agency.clone())]);
+        always.chain(of_relayers.into_iter().flatten())
+    }
+
+    /// Lists the declared relayers, each with the name of its Group.
+    pub fn relayers(&self) -> impl Iterator<Item = (&GroupName, &GroupRelayer)> {
+        self.groups.iter().flat_map(|(name, group)| {
+            let declared = group.spec.local.iter().flat_map(|it| &it.relayers);
+            declared.map(move |relayer| (name, relayer))
+        })
     }
 
     /// Lists the signers whose keys a local agency can revoke: its own, and that of a chain key in the same namespace.
@@ -48,15 +62,14 @@ impl NamespaceManifests {
         kinds.map(|kind| kind(node.clone())).into_iter()
     }
 
-    /// Returns the names of the deployed Bridges that use the Group `group` on either side.
+    /// Returns the names of the deployed Bridges whose wrapped token is in the Group `group`.
     pub fn bridges_on(&self, group: &str) -> Vec<String> {
         let deployed = self.bridges.iter().filter(|(_, it)| it.spec.contracts.is_some());
-        let using =
-            deployed.filter(|(_, it)| it.spec.group == group || it.spec.foreign.group.as_deref() == Some(group));
+        let using = deployed.filter(|(_, it)| it.spec.group == group);
         using.map(|(name, _)| name.to_string()).collect()
     }
 
-    /// Lists the names of a bridge's agents (relayers): one for each local agency in its `spec.signers`.
+    /// Lists the names of a bridge's agents: one for each local agency in its `spec.signers`.
     pub fn agents_of(&self, bridge: &BridgeName) -> impl Iterator<Item = AgentName> {
         let signers = self.bridges.get(bridge).into_iter().flat_map(|it| &it.spec.signers);
         let agencies = signers.filter_map(|it| self.agencies.get_key_value(it.agency.as_str()));

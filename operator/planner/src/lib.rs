@@ -50,6 +50,7 @@ pub mod genesis;
 pub mod governance;
 pub mod health;
 pub mod kinds;
+pub mod links;
 pub mod manifest;
 pub mod name;
 pub mod node_files;

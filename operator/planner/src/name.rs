@@ -174,18 +174,18 @@ pub struct AgentName {
 }
 
 impl AgentName {
-    /// Creates the name of the agent (relayer) that `agency` runs for `bridge`.
+    /// Creates the name of the agent that `agency` runs for `bridge`.
     pub fn new(bridge: BridgeName, agency: AgencyName) -> Self {
         let text = format!("{bridge}.{agency}");
         Self { bridge, agency, text }
     }
 
-    /// Returns the name of the bridge that the agent (relayer) serves.
+    /// Returns the name of the bridge that the agent serves.
     pub const fn bridge(&self) -> &BridgeName {
         &self.bridge
     }
 
-    /// Returns the name of the agency that runs the agent (relayer).
+    /// Returns the name of the agency that runs the agent.
     pub const fn agency(&self) -> &AgencyName {
         &self.agency
     }

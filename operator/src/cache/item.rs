@@ -19,7 +19,7 @@ use super::warning::{WarningEvent, WarningKind};
 
 use crate::backup_pod::ObservedBackupPod;
 use crate::child::ChildKind;
-use crate::lower::{AGENT_CONTAINER, CONSOLE_CONTAINER, CONTAINER, DATA_VOLUME, SIGNER_CONTAINER};
+use crate::lower::{AGENT_CONTAINER, CONSOLE_CONTAINER, CONTAINER, DATA_VOLUME, RELAYER_CONTAINER, SIGNER_CONTAINER};
 use crate::names;
 
 /// The label in which the StatefulSet controller names the revision of a pod's template.
@@ -247,7 +247,7 @@ fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
 }
 
 /// The fields of a pod that the operator caches. The container fields describe the container of the node or bridge
-/// agent (relayer), and ignore sidecars.
+/// agent, and ignore sidecars.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ObservedPod {
     /// The labels by which the pod's StatefulSet and Services select it.
@@ -332,7 +332,14 @@ impl ObservedPod {
         // Find the container by name, because sidecars may have been injected.
         let mut containers = status.container_statuses.iter().flatten();
         let container: Option<&ContainerStatus> = containers.find(|container| {
-            [CONTAINER, AGENT_CONTAINER, CONSOLE_CONTAINER, SIGNER_CONTAINER].contains(&&*container.name)
+            [
+                CONTAINER,
+                AGENT_CONTAINER,
+                CONSOLE_CONTAINER,
+                RELAYER_CONTAINER,
+                SIGNER_CONTAINER,
+            ]
+            .contains(&&*container.name)
         });
         let state = container.and_then(|container| container.state.as_ref());
         let annotations = pod.metadata.annotations.as_ref();

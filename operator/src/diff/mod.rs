@@ -279,6 +279,8 @@ impl Writes {
                         child.name == console::NAME || child.name == names::signer(&SignerName::of_consortium(&name))
                     }
                     Some(ObjectRef::Agency(name)) => child.name == names::signer(&SignerName::of_agency(&name)),
+                    // Only its relayers give a Group StatefulSets.
+                    Some(ObjectRef::Group(_)) => true,
                     _ => false,
                 };
             (may_be_pruned(child.kind)

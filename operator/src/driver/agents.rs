@@ -1,4 +1,4 @@
-//! Polls the bridge agents (relayers) for their status.
+//! Polls the bridge agents for their status.
 
 use std::sync::Arc;
 

@@ -87,6 +87,12 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
         let user = ObjectRef::Consortium(name.clone());
         add(user, plan::console::NAME.to_owned(), UserSecret::client_secret(secret));
     }
+    for (group, relayer) in manifests.relayers() {
+        if let Some(secret) = &relayer.endpoints_secret_name {
+            let set = names::relayer(group, relayer.chain_id.unsigned_abs());
+            add(ObjectRef::Group(group.clone()), set, UserSecret::peer_endpoints(secret));
+        }
+    }
     for (name, hsm) in manifests.signers() {
         add((&name).into(), names::signer(&name), UserSecret::hsm(&hsm.secret_name));
     }
@@ -103,13 +109,8 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
         let signers = bridge.status.as_ref().map_or(&[][..], |status| &status.signers);
         let recorded = recorded_agents(name, signers).map(|(agent, _)| agent);
         for agent in manifests.agents_of(name).chain(recorded).collect::<BTreeSet<_>>() {
-            if let Some(secret) = bridge.spec.endpoints_secret(agent.agency().as_str()) {
-                add(
-                    ObjectRef::Bridge(name.clone()),
-                    names::agent(&agent),
-                    UserSecret::endpoints(secret),
-                );
-            }
+            let secret = UserSecret::endpoints(bridge.spec.endpoints_secret(agent.agency().as_str()));
+            add(ObjectRef::Bridge(name.clone()), names::agent(&agent), secret);
         }
     }
     unmounted

@@ -93,10 +93,10 @@ impl AgentContext<'_> {
         labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
     }
 
-    /// Builds the spec of the NetworkPolicy for the pod of a bridge agent (relayer). If egress is restricted, it
+    /// Builds the spec of the NetworkPolicy for the pod of a bridge agent. If egress is restricted, it
     /// assumes port 443 for the foreign chain, whose endpoints are in a Secret that the operator does not read.
     fn policy(&self) -> Value {
-        let ports = BTreeSet::from_iter(self.agent.endpoints_secret.as_ref().map(|_| 443));
+        let ports = BTreeSet::from([443]);
         json!({
             "podSelector": matching(self.selector()),
             "policyTypes": ["Ingress", "Egress"],
@@ -105,7 +105,7 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Builds the spec of a NetworkPolicy that lets a bridge agent (relayer) reach the RPC port of its nodes. Policies
+    /// Builds the spec of a NetworkPolicy that lets a bridge agent reach the RPC port of its nodes. Policies
     /// are additive, so the nodes' own policies need no change.
     fn policy_of_nodes(&self) -> Value {
         let ports = self.agent.nodes.iter().flat_map(|node| {
@@ -123,7 +123,7 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Builds the spec of the StatefulSet of a bridge agent (relayer). Unlike for nodes, Kubernetes replaces the pod by
+    /// Builds the spec of the StatefulSet of a bridge agent. Unlike for nodes, Kubernetes replaces the pod by
     /// itself: an agent needs no coordinated restart, because transfers merely wait while it is down.
     fn stateful_set(&self) -> Value {
         let listen = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), PORT);
@@ -157,7 +157,7 @@ impl AgentContext<'_> {
     }
 
     /// Returns the sources of the projected volume with the configuration, keys and JSON-RPC endpoints of a bridge
-    /// agent (relayer).
+    /// agent.
     ///
     /// Only named entries of each Secret are mounted, so a manifest cannot bring another private key into the pod by
     /// giving that key's Secret as `endpointsSecretName`.
@@ -165,13 +165,13 @@ impl AgentContext<'_> {
         let item = |key: &str, path: &str| json!({"key": key, "path": path});
         let own = names::key_secret(&Identity::Agent(self.name.clone()));
         let client = names::key_secret(&Identity::Sdk(self.name.agency().clone()));
-        let mut sources = vec![
+        vec![
             json!({"configMap": {"name": names::agent(self.name)}}),
             json!({"secret": {"name": own, "items": [item(names::KEY_FILE, KEY_FILE)]}}),
             json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE, sdk::TRUST].map(|it| item(it, it)))}}),
-        ];
-        let endpoints = self.agent.endpoints_secret.as_deref().map(UserSecret::endpoints);
-        sources.extend(endpoints.map(|secret| json!(user_secrets::projection(&secret))));
-        sources
+            json!(user_secrets::projection(&UserSecret::endpoints(
+                &self.agent.endpoints_secret
+            ))),
+        ]
     }
 }

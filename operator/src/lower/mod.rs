@@ -39,6 +39,7 @@ mod node;
 mod pod;
 pub(crate) mod pod_identity;
 mod process;
+mod relayer;
 mod scheduling;
 mod security;
 mod service;
@@ -69,6 +70,7 @@ pub(crate) use node::disk_size;
 pub(crate) use pod::{CONFIG_FOLDER, DATA_FOLDER, base_container, base_pod, mount};
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
+pub(crate) use relayer::RELAYER_CONTAINER;
 pub(crate) use signer::SIGNER_CONTAINER;
 pub(crate) use store::with_ephemeral_storage;
 pub(crate) use user_secrets::{has_variable, mounts_secret};
@@ -118,6 +120,7 @@ pub fn lower(lowering: &LoweringContext<'_>, cached: &NamespaceObjects) -> Vec<C
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
         .chain(lowering.agents())
+        .chain(relayer::children(lowering))
         .chain(signer::children(lowering))
         .chain(console::children(lowering))
         .chain(backup_pods::of_consortium(lowering).into_iter().flatten())

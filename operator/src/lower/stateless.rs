@@ -1,4 +1,4 @@
-//! Builds the StatefulSet of a program that keeps no data and has no part in consensus: a bridge agent, a signer or the shared web
+//! Builds the StatefulSet of a program that keeps no data and has no part in consensus: a bridge agent, a relayer, a signer or the shared web
 //! console. Kubernetes replaces its pod as soon as the template changes.
 
 use std::collections::BTreeMap;

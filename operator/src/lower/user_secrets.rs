@@ -1,4 +1,4 @@
-//! Delivers the Secrets that manifests name to the pods of nodes and bridge agents (relayers), as files or as environment
+//! Delivers the Secrets that manifests name to the pods of nodes and bridge agents, as files or as environment
 //! variables.
 
 use althing_planner::backup::access::BackupAccess;

@@ -16,7 +16,7 @@ use super::client::RequestError;
 use super::limits::{PARSED_BYTES_MAX, parse};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum number of concurrent requests to the bridge agents (relayers) of one namespace. It limits the memory for
+/// The maximum number of concurrent requests to the bridge agents of one namespace. It limits the memory for
 /// responses in flight; only a few KiB of each are kept afterwards.
 const CONCURRENCY: usize = 4;
 
@@ -27,7 +27,7 @@ pub type AgentAnswers = BTreeMap<AgentName, AgentAnswer>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentAnswer {
     pub report: AgentReport,
-    /// Whether the bridge agent (relayer) missed the last poll, so that the report is from the poll before.
+    /// Whether the bridge agent missed the last poll, so that the report is from the poll before.
     is_stale: bool,
 }
 

@@ -74,6 +74,7 @@ pub(super) fn limit_report(
         // Only `doctor` shows these.
         group.faulty_transactions = vec![];
         group.slow_sealers = vec![];
+        group.links = vec![];
         group.on_other_branches = vec![];
         total += bytes * groups.get(id).unwrap_or(&1);
     }

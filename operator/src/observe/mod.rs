@@ -80,6 +80,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             agents: BTreeMap::new(),
             signers: signers::signers(input),
             console_problem: stateless::problem(input.objects, althing_planner::plan::console::NAME),
+            relayer_problems: stateless::relayer_problems(input.objects, input.manifests),
         },
         nodes: ObservedNodes {
             processes: pods.processes(),

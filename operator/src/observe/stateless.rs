@@ -1,5 +1,9 @@
-//! Finds the pod of a bridge agent, a signer or the shared web console, and the reason why it does not run.
+//! Finds the pod of a bridge agent, a relayer, a signer or the shared web console, and the reason why it does not run.
 
+use std::collections::BTreeMap;
+
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::GroupName;
 use althing_planner::plan::{PodProblem, PodProblemKind};
 
 use super::pods::container_failure;
@@ -12,6 +16,19 @@ pub(super) fn pod<'a>(objects: &'a NamespaceObjects, set: &str) -> Option<&'a Ob
         Item::Pod(pod) => Some(pod),
         _ => None,
     }
+}
+
+/// Returns the reasons why the pods of declared relayers do not run, as far as they are known.
+pub(super) fn relayer_problems(
+    objects: &NamespaceObjects,
+    manifests: &NamespaceManifests,
+) -> BTreeMap<(GroupName, u64), String> {
+    let problems = manifests.relayers().filter_map(|(group, relayer)| {
+        let peer = relayer.chain_id.unsigned_abs();
+        let found = problem(objects, &crate::names::relayer(group, peer))?;
+        Some(((group.clone(), peer), found.message))
+    });
+    problems.collect()
 }
 
 /// Returns the reason why the pod of the StatefulSet `set` does not run, if one is known.

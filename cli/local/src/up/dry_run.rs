@@ -42,9 +42,9 @@ pub(super) async fn run(settings: &LocalSettings, declaration: &Declaration, for
         from_secrets,
         plan,
     } = althing_local_edge::dry_run(settings, &declaration.all, manifests, reports)?;
-    if !plan.desired.signers.is_empty() || !manifests.bridges.is_empty() {
+    if !plan.desired.signers.is_empty() || !manifests.bridges.is_empty() || manifests.relayers().next().is_some() {
         output::note(
-            "a dry run does not show the starts and restarts of HSM signers and bridge agents, or changes to a bridge",
+            "a dry run does not show the starts and restarts of HSM signers, relayers and bridge agents, or changes to a bridge",
         );
     }
     let secrets = from_secrets.iter().map(|file| Action {

@@ -56,8 +56,12 @@ fn is_in_range(value: &DynSolValue) -> bool {
 /// Decodes a log with the matching event of the ABI, or shows its raw topics and data if none matches. The text names
 /// the emitting contract unless that is `called`.
 pub(crate) fn event(abi: &JsonAbi, log: &Log, called: Address, hash: HashFn) -> Shown {
+    let of_system = super::system::system_contract(log.address)
+        .into_iter()
+        .flat_map(|it| it.abi.events());
     let decoded = abi
         .events()
+        .chain(of_system)
         .find_map(|event| Some((event, event_values(event, log, hash)?)));
     let mut shown = match decoded {
         Some((event, values)) => {

@@ -64,7 +64,7 @@ mod tests {
             Entries::EntriesCalls::SIGNATURES,
             Condition::ConditionCalls::SIGNATURES,
         ];
-        let served: [(u64, &[&[&str]]); 13] = [
+        let served: [(u64, &[&[&str]]); 14] = [
             (0x1000, &[Configuration::ConfigurationCalls::SIGNATURES]),
             (0x1001, &[TableFactory::TableFactoryCalls::SIGNATURES]),
             (0x1002, &[Crud::CrudCalls::SIGNATURES]),
@@ -85,6 +85,7 @@ mod tests {
             ),
             (0x1010, &[TableFactory::TableFactoryCalls::SIGNATURES]),
             (0x1100, &[FUNCTIONS]),
+            (0x1102, &[althing_link::abi::Gateway::GatewayCalls::SIGNATURES]),
             (0x5002, &[DagTransfer::DagTransferCalls::SIGNATURES]),
             (HANDLES, &handles),
         ];
@@ -102,6 +103,6 @@ mod tests {
                 "{number:#x}"
             );
         }
-        assert_eq!(system_contracts().count(), 16);
+        assert_eq!(system_contracts().count(), 17);
     }
 }

@@ -272,6 +272,7 @@ impl Session {
             | ChangeRequest::Permission(..)
             | ChangeRequest::Access(..)
             | ChangeRequest::Extension(_)
+            | ChangeRequest::Link(_)
             | ChangeRequest::Frozen(..) => "",
         };
         // `vote` refuses a key that no manifest names.
@@ -313,6 +314,7 @@ impl Session {
             | ChangeRequest::Permission(..)
             | ChangeRequest::Access(..)
             | ChangeRequest::Extension(_)
+            | ChangeRequest::Link(_)
             | ChangeRequest::Frozen(..) => self.names().request(request),
         };
         Some(match before {

@@ -182,7 +182,7 @@ impl Query<'_> {
         let filter = LogFilter {
             contract: Some(abi::ADDRESS),
             kinds: governance.flat_map(|it| it.topics("Proposed")).collect(),
-            account: None,
+            ..LogFilter::default()
         };
         let mut scan = Scan::new(
             filter,

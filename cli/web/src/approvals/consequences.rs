@@ -3,7 +3,7 @@
 
 use althing_cli::status::{Approval, GroupState};
 use althing_governance::fisco_abi::DEPLOY_TABLE;
-use althing_governance::{AccessRule, ChangeRequest, Governance};
+use althing_governance::{AccessRule, ChangeRequest, Governance, SolePower};
 use althing_planner::governance::{AwaitedReason, Deployment, Effect, Majority, SealerTolerance};
 use althing_types::permissions::Grantee;
 use maud::{Markup, html};
@@ -184,9 +184,16 @@ pub(super) fn severity(effect: &Effect) -> Tone {
             Deployment::Opens => Tone::Bad,
             Deployment::Closes => Tone::Warning,
         },
-        Effect::Frozen { is_frozen: true, .. } | Effect::Access { .. } | Effect::Version | Effect::Extension { .. } => {
-            Tone::Warning
-        }
+        Effect::Link {
+            abandons_messages: true,
+            ..
+        } => Tone::Bad,
+        Effect::Link { setting, .. } if setting.is_open() && setting.peer.sole_power >= SolePower::Fork => Tone::Bad,
+        Effect::Link { .. }
+        | Effect::Frozen { is_frozen: true, .. }
+        | Effect::Access { .. }
+        | Effect::Version
+        | Effect::Extension { .. } => Tone::Warning,
         _ => Tone::Info,
     }
 }
@@ -276,6 +283,29 @@ fn in_chinese(cx: &Context, effect: &Effect) -> String {
             "所有共识节点的程序都包含该版本后才会通过。缺少该版本的观察节点将停止。".to_owned()
         }
         Effect::Extension { is_on: false } => "对该扩展的调用将失败，其存储仍会保留。".to_owned(),
+        Effect::Link {
+            setting,
+            abandons_messages,
+        } => {
+            let loss = if *abandons_messages {
+                "所有尚未执行的消息都将丢失。"
+            } else {
+                ""
+            };
+            if !setting.is_open() {
+                return format!("在投票重新开通之前，不会发送、接收或执行任何消息。{loss}");
+            }
+            let power = match setting.peer.sole_power {
+                SolePower::Nothing => "没有任何一家机构能单独中止、分叉或伪造其消息",
+                SolePower::Stop => "有一家机构能单独中止其消息，但不能伪造",
+                SolePower::Fork => "有一家机构能单独使其分叉，从而发出其他成员看不到的消息",
+                SolePower::Forge => "有一家机构能单独伪造任何消息",
+            };
+            let fingerprint = setting.peer.fingerprint();
+            format!(
+                "本群组的合约将相信对方共识节点所认证的一切。据对方自述，{power}。请向其多个成员核对指纹 {fingerprint}。{loss}"
+            )
+        }
         Effect::Setting { key, voted: Some(old) } => format!("取代此前投票为 {key} 设定的 {old}。"),
         Effect::Setting { key, voted: None } => format!("取代创世配置中 {key} 的值。"),
     }

@@ -32,7 +32,6 @@ fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
         namespace: status.namespace.clone(),
         name: BridgeName::new("rlc").unwrap(),
         group: Some("group-1".to_owned()),
-        foreign_group: None,
         verdict,
         threshold: 2,
         signers: vec![],

@@ -40,10 +40,7 @@ impl<'a> View<'a> {
 
     /// Returns the group on the given side of the bridge, or `None` if that side is not a group of this namespace.
     pub(super) fn group(&self, side: Side) -> Option<&'a GroupState> {
-        let name = match side {
-            Side::Foreign => self.bridge.foreign_group.as_deref()?,
-            Side::Home => self.bridge.group.as_deref()?,
-        };
+        let name = self.bridge.group.as_deref().filter(|_| side == Side::Home)?;
         let mut groups = self.cx.status.groups.iter();
         groups.find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name))
     }

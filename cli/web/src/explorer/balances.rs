@@ -40,6 +40,7 @@ pub(super) async fn card(
         contract: None,
         kinds: kinds.collect(),
         account: Some(account),
+        key: None,
     };
     let before = cx.address.query.parsed("before");
     let scan = Scan::new(filter, chain.blocks_up_to(head), before);

@@ -99,6 +99,7 @@ impl Filter {
             contract: self.contract,
             kinds,
             account: self.account,
+            key: None,
         })
     }
 

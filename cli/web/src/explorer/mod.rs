@@ -21,6 +21,7 @@ mod export;
 mod filter;
 mod journal;
 mod known;
+mod messages;
 mod permissions;
 mod read;
 mod search;

@@ -167,6 +167,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
         group: chain.group,
         known: &known,
     };
+    let messages = super::messages::card(view, chain, &receipt.logs).await;
     let body = html! {
         (failure(view, summary.to, &receipt))
         (view.skipped_files())
@@ -174,6 +175,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
             (ui::card("facts", t!(cx, "Details", "详情"), facts(view, &signed, &summary, &receipt)))
             (ui::card("call", t!(cx, "Call", "调用"), html! { (call(view, summary.to, &signed.input)) (result(view, summary.to, &receipt)) (view.registrant(summary.to)) }))
         }
+        (messages)
         (events(view, &receipt))
         (call_tree(view, &frames))
     };

@@ -34,7 +34,7 @@ pub(super) async fn excerpt(
     let filter = LogFilter {
         contract: Some(abi::ADDRESS),
         kinds,
-        account: None,
+        ..LogFilter::default()
     };
     let head = chain.head().await?;
     let scan = Scan::new(filter, chain.blocks_up_to(head), before);

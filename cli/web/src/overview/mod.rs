@@ -4,7 +4,10 @@
 mod charts;
 
 use althing_cli::status::{Approval, Gap, GroupState, Verdict, protocol_name};
+use althing_planner::links;
 use althing_types::genesis::Cryptography;
+use althing_types::status::LinkStatus;
+use jiff::Timestamp;
 use maud::{Markup, html};
 
 use crate::approvals::private_group;
@@ -134,6 +137,7 @@ fn group(cx: &Context, group: &GroupState) -> Markup {
             (charts::rate(cx, recent))
             (charts::block_times(cx, recent))
         }
+        @for link in &group.links { (link_row(cx, link)) }
         @if !group.unaccepted_powers.is_empty() {
             p.row {
                 (ui::icon(Tone::Warning))
@@ -142,6 +146,42 @@ fn group(cx: &Context, group: &GroupState) -> Markup {
         }
     };
     ui::card_with(&format!("group-{}", group.id), title, html! { (verdict) }, body)
+}
+
+/// Renders the backlog, age and expiry of a link to another group.
+fn link_row(cx: &Context, link: &LinkStatus) -> Markup {
+    let tone = match links::trouble(link, Timestamp::now()) {
+        Some(_) => Tone::Warning,
+        None if link.closed => Tone::Neutral,
+        None if link.unexecuted > 0 => Tone::Info,
+        None => Tone::Good,
+    };
+    let LinkStatus {
+        chain_id,
+        unacknowledged,
+        unexecuted,
+        ..
+    } = link;
+    html! {
+        p.row.link {
+            (ui::icon(tone))
+            span {
+                (t!(
+                    cx,
+                    "Link to chain {chain_id}: {unacknowledged} sent and unacknowledged, {unexecuted} received and unexecuted. ",
+                    "与链 {chain_id} 的链接：{unacknowledged} 条已发送未确认，{unexecuted} 条已接收未执行。"
+                ))
+                @if link.closed {
+                    (t!(cx, "It is closed.", "已关闭。"))
+                } @else if link.frozen.is_some() {
+                    (t!(cx, "It is frozen.", "已冻结。"))
+                } @else {
+                    (t!(cx, "Renewed ", "最近续期：")) (ui::ago(cx, links::moment(link.announced_ms)))
+                    (t!(cx, ", expiry at {at}.", "，到期时间：{at}。", at = links::moment(link.expires_ms)))
+                }
+            }
+        }
+    }
 }
 
 /// Renders the advice for a namespace without groups.

@@ -32,6 +32,7 @@ mod issuer;
 mod keys;
 mod kubectl;
 mod leases;
+mod links;
 mod machine;
 mod misoperations;
 mod mistakes;
@@ -156,6 +157,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(disaster::namespace_deleted_at_a_random_moment_is_restored),
         case!(disaster::namespace_with_cert_manager_as_issuer_is_restored),
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
+        case!(links::relayer_of_the_operator_settles_a_deal),
         case!(hsm::a_consortium_in_hsms_works_and_its_keys_are_found_nowhere),
         case!(hsm::running_agencies_move_their_keys_into_hsms),
         case!(hsm::a_node_returns_after_its_signer_is_killed_or_frozen),

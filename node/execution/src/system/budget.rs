@@ -10,6 +10,8 @@ pub(super) enum ContractError {
     /// The call reverts with this message, whose wording is part of the protocol. A transaction that made the call
     /// directly gets the status `PRECOMPILED_ERROR`.
     Exception(String),
+    /// The call reverts with this encoded custom error.
+    Revert(althing_types::Bytes),
     /// The state could not be read, which is a fault of this node.
     State(StateError),
     /// An extension has panicked. That need not happen on every node, so it must never become a result.

@@ -53,6 +53,8 @@ pub(super) struct Call<'b, 'a> {
     pub context: &'b mut Host<'a>,
     pub budget: &'b mut Budget,
     pub is_static: bool,
+    /// Whether the call transfers coins.
+    pub(super) has_value: bool,
     /// `msg.sender`: the account or contract that calls.
     pub(super) caller: Address,
     /// The called address, which matters for a contract that serves several addresses.

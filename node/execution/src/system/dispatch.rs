@@ -83,6 +83,7 @@ impl Contracts {
             context,
             budget,
             is_static: inputs.is_static,
+            has_value: inputs.transfers_value(),
             caller: inputs.caller,
             address: inputs.bytecode_address,
             suite: &**self.rules.suite(),
@@ -147,6 +148,7 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
                 }
                 (InstructionResult::Revert, error_output(&message, context.chain.hash))
             }
+            Err(ContractError::Revert(output)) => (InstructionResult::Revert, output),
             Err(ContractError::Bug(message)) => {
                 context.error = Err(ContextError::Custom(message));
                 (InstructionResult::FatalExternalError, Bytes::new())

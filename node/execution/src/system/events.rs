@@ -1,4 +1,4 @@
-//! Emits governance events as logs of Althing's governance contract, for clients and operators to follow.
+//! Emits the events of system contracts, and converts governance events into logs for clients and operators to follow.
 
 use alloy_primitives::{LogData, hex};
 use alloy_sol_types::SolEvent;
@@ -6,9 +6,39 @@ use althing_governance::Event;
 use althing_governance::logs::{
     Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Proposed, Recovered, Stepped, Voted, Withdrawn,
 };
-use althing_types::{HashFn, Log};
+use althing_types::{Address, HashFn, Log};
+
+use revm::context::{ContextTr, JournalTr};
+use revm::interpreter::InstructionResult;
 
 use super::addresses::GOVERNANCE;
+use super::budget::ContractError;
+use super::storage::Storage;
+use crate::prices;
+
+/// Ethereum's gas for a log, and for each of its topics.
+const LOG_GAS: u64 = 375;
+/// Ethereum's gas for each byte of a log's data.
+const LOG_BYTE_GAS: u64 = 8;
+/// The gas for hashing an event's signature.
+const SIGNATURE_GAS: u64 = 200;
+
+/// Emits an event of the contract at `address`, and charges for it. Fails in a static call.
+pub(super) fn emit(
+    storage: &mut Storage<'_, '_>,
+    address: Address,
+    event: &impl SolEvent,
+) -> Result<(), ContractError> {
+    if storage.is_static {
+        return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
+    }
+    let data = data(storage.context.chain.hash, event);
+    let bytes = data.data.len();
+    let gas = LOG_GAS * (1 + data.topics().len() as u64) + LOG_BYTE_GAS * bytes as u64;
+    storage.charge_done(gas + SIGNATURE_GAS + prices::event_work(bytes))?;
+    storage.context.journal_mut().log(Log { address, data });
+    storage.hold(0)
+}
 
 /// Converts a governance event into an EVM log. Its signature topic is computed with `hash`, as for the group's other
 /// contracts.

@@ -7,9 +7,9 @@ use alloy_primitives::keccak256;
 use alloy_sol_types::SolEvent;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_types::text::shortened;
-use althing_types::{Address, B256, Log, U256};
-use revm::context::{Block, ContextTr, JournalTr, Transaction};
-use revm::interpreter::{CallInputs, InstructionResult};
+use althing_types::{Address, B256, U256};
+use revm::context::{Block, ContextTr, Transaction};
+use revm::interpreter::CallInputs;
 
 use super::budget::{Budget, ContractError};
 use super::call::CALL_GAS;
@@ -19,10 +19,6 @@ use crate::evm_hash::selector;
 use crate::host::Host;
 use crate::prices;
 
-/// Ethereum's gas for a log, and for each of its topics.
-const LOG_GAS: u64 = 375;
-/// Ethereum's gas for each byte of a log's data.
-const LOG_BYTE_GAS: u64 = 8;
 /// The cost of a hash, apart from its input. It is the work of the opcode `KECCAK256`.
 const HASH_GAS: u64 = 200;
 /// The number of characters of a panic's message that an error quotes.
@@ -211,17 +207,7 @@ impl<'b, 'a> Context<'b, 'a> {
     /// Emits an event from the extension's address, and charges for it.
     pub fn emit(&mut self, event: &impl SolEvent) -> Result<(), Failure> {
         let address = self.address;
-        self.attempt(|storage| {
-            if storage.is_static {
-                return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
-            }
-            let data = events::data(storage.context.chain.hash, event);
-            let bytes = data.data.len();
-            let gas = LOG_GAS * (1 + data.topics().len() as u64) + LOG_BYTE_GAS * bytes as u64;
-            storage.charge_done(gas + HASH_GAS + prices::event_work(bytes))?;
-            storage.context.journal_mut().log(Log { address, data });
-            storage.hold(0)
-        })
+        self.attempt(|storage| events::emit(storage, address, event))
     }
 
     /// Runs `operation` unless an earlier one has failed, and records its error.

@@ -47,6 +47,7 @@ pub(super) fn update(
 ) -> Result<Reply, ContractError> {
     let (mut governance, before) = read(call.context, call.budget)?;
     let accounts = AccountSnapshot::of(&governance);
+    let links = governance.links().clone();
     let reply = change(&mut governance, call)?;
     if let Reply::GovernanceChanged(_) = reply {
         if call.is_static {
@@ -54,6 +55,11 @@ pub(super) fn update(
         }
         write(call.context, &mut governance, &before, call.budget)?;
         accounts.write_changes(&mut call.storage(), &governance)?;
+        for (chain_id, setting) in governance.links() {
+            if links.get(chain_id) != Some(setting) {
+                super::contracts::gateway::apply(call, *setting, governance.genesis())?;
+            }
+        }
     }
     Ok(reply)
 }

@@ -48,6 +48,7 @@ pub(crate) use checks::{
     send_mask_in, signer_manages_creation,
 };
 pub(crate) use contracts::cns::{NAME_BYTES, version_slot};
+pub use contracts::gateway::link_end;
 pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_addresses};
 pub(crate) use dispatch::Contracts;
@@ -57,7 +58,7 @@ pub use managers::MANAGERS_MAX;
 pub(crate) use managers::{FROZEN_COUNT, manager_words};
 pub(crate) use permits::imported_code_slot;
 pub(crate) use rows::Rows;
-pub(crate) use selectors::canonical;
+pub(crate) use selectors::{canonical, canonical_selector};
 pub(crate) use storage::peek;
 pub(crate) use table_writers::WriterList;
 pub(crate) use user_table::creator_slot;

@@ -5,7 +5,8 @@
 //! from libraries.
 
 use althing_governance::{
-    BlockedReason, ChangeSyntaxError, GovernanceLimits, GovernanceRefusal, LapseReason, ProposalError, RecoveryRefusal,
+    BlockedReason, ChangeSyntaxError, GovernanceLimits, GovernanceRefusal, LapseReason, LinkError, ProposalError,
+    RecoveryRefusal,
 };
 use althing_types::extension::ExtensionError;
 
@@ -40,6 +41,7 @@ pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
         Refusal::OperatorCannotHaveSeat(_) => "IsOperator".into(),
         Refusal::FrozenCannotHaveSeat(_) => "IsFrozen".into(),
         Refusal::Extension(error) => of_extension(*error).into(),
+        Refusal::Link(error) => of_link(*error).into(),
         Refusal::OtherExtensions => "OtherExtensions".into(),
         Refusal::Recovery(refusal) => of_recovery(refusal),
     }
@@ -69,10 +71,20 @@ pub(super) fn of_proposal(error: &ProposalError) -> String {
                 ChangeSyntaxError::Role => "InvalidRole",
                 ChangeSyntaxError::Permission(_) => "InvalidPermission",
                 ChangeSyntaxError::Rule(_) => "InvalidRule",
+                ChangeSyntaxError::Link(error) => of_link(*error),
                 ChangeSyntaxError::Extension(error) => of_extension(*error),
             };
             with_position(reason.into(), Some(*position))
         }
+    }
+}
+
+const fn of_link(error: LinkError) -> &'static str {
+    match error {
+        LinkError::Peer | LinkError::Range | LinkError::Itself => "InvalidLink",
+        LinkError::Raft => "LinkNeedsPbft",
+        LinkError::Generation => "OldGeneration",
+        LinkError::OldOffer => "OldOffer",
     }
 }
 

@@ -238,19 +238,24 @@ impl Chain {
         ]
     }
 
+    /// Returns the proof of the newest block.
+    pub(crate) fn block_proof(&self) -> BlockProof {
+        BlockProof {
+            is_sm: self.genesis.cryptography.sm_crypto(),
+            genesis: self.genesis_hash(),
+            changes: self.changes.clone(),
+            parent_header: self.parent.header.clone(),
+            parent_section: self.parent.section.clone(),
+            block: self.head.clone(),
+        }
+    }
+
     /// Returns the proof of a transaction of the newest block.
     pub(crate) fn proof(&self, index: u32) -> ReceiptProof {
         let (transaction, receipt) = &self.contents[index as usize];
         let [transaction_path, receipt_path] = self.trees().map(|tree| MerklePath::of(&tree, index));
         ReceiptProof {
-            block: BlockProof {
-                is_sm: self.genesis.cryptography.sm_crypto(),
-                genesis: self.genesis_hash(),
-                changes: self.changes.clone(),
-                parent_header: self.parent.header.clone(),
-                parent_section: self.parent.section.clone(),
-                block: self.head.clone(),
-            },
+            block: self.block_proof(),
             index,
             transaction: transaction.raw().clone(),
             receipt: alloy_rlp::encode(FiscoReceipt::new(transaction, receipt, B256::ZERO)).into(),

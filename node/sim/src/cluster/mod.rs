@@ -12,9 +12,10 @@ mod held_messages;
 mod hostile_clients;
 mod lease_calls;
 mod liars;
+pub(crate) mod linked_group;
 mod lone_commit;
 pub(crate) mod node;
-mod phases;
+pub(crate) mod phases;
 mod planted_bugs;
 mod process;
 mod recorded_votes;
@@ -158,12 +159,12 @@ impl Cluster {
     }
 
     /// Adds a line to the trace.
-    fn say(&mut self, text: Arguments<'_>) {
+    pub(crate) fn say(&mut self, text: Arguments<'_>) {
         self.trace.line(self.clock.now_ms(), text);
     }
 
     /// Keeps the first violation. `subject` says what was checked.
-    fn judge(&mut self, subject: Arguments<'_>, verdict: Verdict) {
+    pub(crate) fn judge(&mut self, subject: Arguments<'_>, verdict: Verdict) {
         if let (Err(mut violation), None) = (verdict, &self.violation) {
             violation.what = format!("{subject}: {}", violation.what);
             self.violation = Some(violation);

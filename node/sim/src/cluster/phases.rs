@@ -11,7 +11,7 @@ use crate::invariants::require;
 use crate::swarm::{Fault, Feature};
 
 /// The time for each goal of the setup and for the healing: several rounds of the greatest length.
-const PATIENCE_MS: u64 = 400_000;
+pub(crate) const PATIENCE_MS: u64 = 400_000;
 /// The time without a block after which the administrators consider a recovery.
 const STALL_MS: u64 = 20_000;
 /// The blocks that each honest member must add after the healing.
@@ -21,6 +21,26 @@ const CLOCK_SKEW_MS: u64 = 4_000;
 /// Detects loops of messages or polls. Normal runs stay far below it.
 const EVENTS_MAX: u64 = 5_000_000;
 
+/// What the healing has seen so far.
+pub(crate) struct Healing {
+    /// The number of committed transactions at its beginning.
+    transactions: u64,
+    /// The number of recoveries, and the height to reach, which starts anew with each of them.
+    goal: (usize, u64),
+    /// The greatest height, and the time since which it has not changed.
+    last_block: (u64, u64),
+}
+
+impl Healing {
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        Self {
+            transactions: cluster.counts.transactions,
+            goal: (usize::MAX, 0),
+            last_block: (0, cluster.clock.now_ms()),
+        }
+    }
+}
+
 impl Cluster {
     /// Runs all phases, up to the first violation.
     pub(crate) fn run(&mut self) {
@@ -28,12 +48,18 @@ impl Cluster {
         // A later round strikes a group that has been through repairs and recoveries.
         for round in 0..[1, 1, 2, 3][self.random.index(4)] {
             if self.violation.is_none() {
-                self.suffer_faults(round == 0);
+                let duration_ms = self.begin_faults(round == 0);
+                self.advance(duration_ms);
             }
             if self.violation.is_none() {
                 self.heal();
             }
         }
+        self.finish();
+    }
+
+    /// Checks the ledgers, and records what the run has reached.
+    pub(crate) fn finish(&mut self) {
         for n in 0..self.nodes.len() {
             self.check_whole_ledger(n);
             self.describe_node(n);
@@ -52,6 +78,7 @@ impl Cluster {
                     | Feature::Recovery
                     | Feature::Documents
                     | Feature::Replacements
+                    | Feature::Links
                     | Feature::Backlog
             )
         };
@@ -60,7 +87,7 @@ impl Cluster {
             .extend(self.plan.selected.features.iter().filter(is_setting));
     }
 
-    fn set_up(&mut self) {
+    pub(crate) fn set_up(&mut self) {
         let skew_ms = [100, CLOCK_SKEW_MS][self.random.index(2)];
         for node in &mut self.nodes {
             node.clock_offset_ms = self.random.below(skew_ms).cast_signed();
@@ -107,7 +134,8 @@ impl Cluster {
             .all(|n| self.nodes[n].height() >= self.setup_height && !self.nodes[n].abstains_at(u64::MAX))
     }
 
-    fn suffer_faults(&mut self, is_first: bool) {
+    /// Schedules a round of faults, and returns its duration in milliseconds.
+    pub(crate) fn begin_faults(&mut self, is_first: bool) -> u64 {
         self.phase = Phase::Faults;
         self.say(format_args!("--- the faults begin"));
         // Each further view takes longer, and a liar must wait for one that it leads.
@@ -134,51 +162,69 @@ impl Cluster {
                 self.clock.after(self.random.below(duration_ms), Event::Upgrade(node));
             }
         }
-        self.advance(duration_ms);
+        duration_ms
     }
 
     /// Ends all faults but the liars. Every honest member must then get new blocks with transactions, and be able to vote.
     fn heal(&mut self) {
-        self.end_faults();
-        let transactions = self.counts.transactions;
-        // The height to reach, which starts anew with each recovery.
-        let mut goal = (usize::MAX, 0);
-        let mut last_block = (0, self.clock.now_ms());
+        let mut healing = self.begin_healing();
         self.run_until("the group has not recovered from its faults", 500, |cluster| {
-            let Some(head) = cluster.best_head() else { return false };
-            let now_ms = cluster.clock.now_ms();
-            if goal.0 != cluster.recoveries.len() {
-                goal = (cluster.recoveries.len(), head.height() + NEW_BLOCKS);
-            }
-            if last_block.0 != head.height() {
-                last_block = (head.height(), now_ms);
-            }
-            let stalled_ms = now_ms - last_block.1;
-            if stalled_ms >= STALL_MS && cluster.has_lost_quorum(&head) && cluster.sign_recovery().is_some() {
-                cluster.counts.lost_quorums += 1;
-                cluster.settle_recovery();
-                last_block.1 = now_ms;
-            }
-            // A backlog would only make the run longer.
-            if stalled_ms.is_multiple_of(2_000) {
-                cluster.submit_any();
-            }
-            let is_well = |n: usize| {
-                cluster
-                    .trusted_head(n)
-                    .is_some_and(|own| own.height() >= goal.1 && !cluster.nodes[n].abstains_at(own.height() + 1))
-            };
-            cluster.counts.transactions > transactions && cluster.honest_members(&head).all(is_well)
+            cluster.is_healed(&mut healing)
         });
-        let Some(head) = self.best_head() else { return };
-        for n in Vec::from_iter(self.honest_members(&head)) {
-            self.nodes[n].record.is_recovering = false;
-            self.nodes[n].record.was_ready = true;
-        }
-        let members = Vec::from_iter(self.honest_members(&head));
+        let members = self.note_healed();
         if let Some(n) = self.random.choose(members) {
             self.await_inclusion(n);
         }
+    }
+
+    pub(crate) fn begin_healing(&mut self) -> Healing {
+        self.end_faults();
+        Healing::new(self)
+    }
+
+    /// Keeps the group busy, and returns whether all honest members are well. It must be called every 500 ms.
+    pub(crate) fn is_healed(&mut self, healing: &mut Healing) -> bool {
+        let Some(head) = self.best_head() else { return false };
+        if healing.goal.0 != self.recoveries.len() {
+            healing.goal = (self.recoveries.len(), head.height() + NEW_BLOCKS);
+        }
+        // A backlog would only make the run longer.
+        if self.recover_if_stalled(healing).is_multiple_of(2_000) {
+            self.submit_any();
+        }
+        let is_well = |n: usize| {
+            self.trusted_head(n)
+                .is_some_and(|own| own.height() >= healing.goal.1 && !self.nodes[n].abstains_at(own.height() + 1))
+        };
+        self.counts.transactions > healing.transactions && self.honest_members(&head).all(is_well)
+    }
+
+    /// Signs a recovery if the group has lost its quorum. Returns for how many milliseconds it has had no new block.
+    pub(crate) fn recover_if_stalled(&mut self, healing: &mut Healing) -> u64 {
+        let Some(head) = self.best_head() else { return 0 };
+        let now_ms = self.clock.now_ms();
+        if healing.last_block.0 != head.height() {
+            healing.last_block = (head.height(), now_ms);
+        }
+        let stalled_ms = now_ms - healing.last_block.1;
+        if stalled_ms >= STALL_MS && self.has_lost_quorum(&head) && self.sign_recovery().is_some() {
+            self.counts.lost_quorums += 1;
+            self.settle_recovery();
+            healing.last_block.1 = now_ms;
+        }
+        stalled_ms
+    }
+
+    /// Records that all honest members are well, and returns them.
+    pub(crate) fn note_healed(&mut self) -> Vec<usize> {
+        let members = self
+            .best_head()
+            .map_or_default(|head| Vec::from_iter(self.honest_members(&head)));
+        for n in &members {
+            self.nodes[*n].record.is_recovering = false;
+            self.nodes[*n].record.was_ready = true;
+        }
+        members
     }
 
     /// Submits a transaction to one member, which must get it into a block unless it restarts or is voted out.
@@ -283,7 +329,7 @@ impl Cluster {
     }
 
     /// Handles the events of the next `duration_ms`, up to the first violation.
-    fn advance(&mut self, duration_ms: u64) {
+    pub(crate) fn advance(&mut self, duration_ms: u64) {
         let until_ms = self.clock.now_ms() + duration_ms;
         while self.violation.is_none()
             && let Some(event) = self.clock.next(until_ms)

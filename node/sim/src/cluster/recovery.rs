@@ -41,7 +41,7 @@ impl Cluster {
     }
 
     /// The highest of the trusted heads.
-    pub(super) fn best_head(&self) -> Option<Rc<Decided>> {
+    pub(crate) fn best_head(&self) -> Option<Rc<Decided>> {
         (0..self.nodes.len())
             .filter_map(|n| self.trusted_head(n))
             .max_by_key(|head| head.height())

@@ -167,7 +167,7 @@ impl Cluster {
     }
 
     /// Returns the number of an account that has no coins and has sent nothing.
-    pub(super) fn new_account(&mut self) -> u64 {
+    pub(crate) fn new_account(&mut self) -> u64 {
         CLIENT + 1 + self.random.below(1 << 40)
     }
 

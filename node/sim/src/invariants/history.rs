@@ -1,6 +1,6 @@
 //! Every block that any node has committed. The blocks form a tree, because a recovery can abandon a branch.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -75,6 +75,17 @@ impl History {
     /// The block with this hash and its ancestors, down to block 0.
     pub(crate) fn branch(&self, hash: &B256) -> impl Iterator<Item = &Rc<Decided>> {
         std::iter::successors(self.get(hash), |child| self.get(&child.block.header.parent_hash))
+    }
+
+    /// All blocks, in no particular order.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Decided> {
+        self.blocks.values().map(|it| &**it)
+    }
+
+    /// The hashes of the blocks without a child.
+    pub(crate) fn tips(&self) -> BTreeSet<B256> {
+        let parents = BTreeSet::from_iter(self.all().map(|it| it.block.header.parent_hash));
+        self.blocks.keys().copied().filter(|it| !parents.contains(it)).collect()
     }
 
     /// Adds a new block. It must be the only one of its height and signing domain, and repeat no transaction of its ancestors.

@@ -7,6 +7,7 @@ pub(crate) mod history;
 pub(crate) mod justified_votes;
 mod leases;
 pub(crate) mod ledgers;
+pub(crate) mod links;
 mod no_double_vote;
 mod one_vote_a_term;
 pub(crate) mod proofs;

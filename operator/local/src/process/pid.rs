@@ -92,7 +92,7 @@ fn is_command_line_of(line: &[u8], name: &str) -> bool {
     let is_binary = |text: &str| Path::new(text).file_name().and_then(|file| file.to_str()) == Some(name);
     // A script's first argument is its interpreter.
     arguments.by_ref().take(2).any(|argument| is_binary(&argument))
-        && arguments.any(|argument| ["-c", "config.ini", "--config"].contains(&&*argument))
+        && arguments.any(|argument| ["-c", "config.ini", "--config", "relay"].contains(&&*argument))
 }
 
 #[cfg(test)]

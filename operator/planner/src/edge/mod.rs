@@ -69,7 +69,7 @@ pub trait Apply: Observe {
         Ok(false)
     }
 
-    /// Starts, restarts and stops bridge agents (relayers) to match the plan. An agent that fails to start is not an
+    /// Starts, restarts and stops bridge agents to match the plan. An agent that fails to start is not an
     /// error here, because the next observation reports the cause. The default implementation does nothing.
     fn run_agents(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())

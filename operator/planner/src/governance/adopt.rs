@@ -2,7 +2,8 @@
 //! passed. This is the inverse of `entry`: it turns nodeIDs and accounts into the names of manifests.
 
 use althing_crds::v1alpha1::{
-    Agreed, AgreedExtension, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, AgreedSetting, MemberRole,
+    Agreed, AgreedExtension, AgreedLink, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, AgreedSetting,
+    MemberRole,
 };
 use althing_governance::{Change, ChangeRequest, Governance, PassedProposal, Proposal, Role, Subject};
 use althing_types::permissions::Permission;
@@ -31,7 +32,9 @@ pub fn with_proposal(agreed: &Agreed, proposal: &Proposal, state: &Governance, n
             Some(Written::Member(member)) => list.members.push(member),
             Some(Written::Seat(seat)) => list.committee.push(seat),
             Some(Written::Permission(permission)) => list.permissions.push(permission),
-            Some(Written::Setting(_) | Written::Extension(_)) | None => list.other_changes.push(change.to_string()),
+            Some(Written::Setting(_) | Written::Extension(_) | Written::Link(_)) | None => {
+                list.other_changes.push(change.to_string())
+            }
         }
     }
     list.members.sort_by(|one, other| one.node.cmp(&other.node));
@@ -54,6 +57,7 @@ pub fn without_proposal(agreed: &Agreed, proposal: &Proposal, state: &Governance
             Some(Written::Permission(old)) => agreed.permissions.retain(|it| it.permission != old.permission),
             Some(Written::Setting(old)) => agreed.system_config.retain(|it| it.key != old.key),
             Some(Written::Extension(old)) => agreed.extensions.retain(|it| it.name != old.name),
+            Some(Written::Link(old)) => agreed.links.retain(|it| it.chain_id != old.chain_id),
             None => {}
         }
     }
@@ -186,6 +190,7 @@ enum Written {
     Permission(AgreedPermission),
     Setting(AgreedSetting),
     Extension(AgreedExtension),
+    Link(AgreedLink),
 }
 
 impl Written {
@@ -228,6 +233,13 @@ impl Written {
                 address: setting.address.to_string(),
                 change: number,
             }),
+            ChangeRequest::Link(setting) => Self::Link(AgreedLink {
+                chain_id: i64::try_from(setting.peer.chain_id).ok()?,
+                offer: setting.peer.to_string(),
+                trust_days: i32::try_from(setting.trust_days).ok()?,
+                generation: i32::try_from(setting.generation).ok()?,
+                change: number,
+            }),
             _ => return None,
         })
     }
@@ -243,6 +255,7 @@ fn set_entry(agreed: &mut Agreed, change: &Change, names: Names<'_>) -> bool {
         }),
         Some(Written::Setting(new)) => replace(&mut agreed.system_config, new, |one, other| one.key == other.key),
         Some(Written::Extension(new)) => replace(&mut agreed.extensions, new, |one, other| one.name == other.name),
+        Some(Written::Link(new)) => replace(&mut agreed.links, new, |one, other| one.chain_id == other.chain_id),
         None => return false,
     }
     true

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_governance::{AccessRule, ChangeRequest, Governance, PROTOCOL_VERSION};
+use althing_governance::{AccessRule, ChangeRequest, Governance, LinkSetting, PROTOCOL_VERSION, SolePower};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
@@ -55,6 +55,11 @@ pub enum Effect {
     /// An extension is switched on or gets another version, or else is switched off.
     Extension {
         is_on: bool,
+    },
+    /// A link is opened, changed or closed. `abandons_messages` says whether it gets a new generation.
+    Link {
+        setting: Box<LinkSetting>,
+        abandons_messages: bool,
     },
     /// A system configuration value changes. `voted` is the value set by an earlier vote, or `None` if the genesis
     /// value is in force.
@@ -167,6 +172,13 @@ impl Effect {
                 is_set: *is_set,
             },
             ChangeRequest::Extension(setting) => Self::Extension { is_on: setting.is_on() },
+            ChangeRequest::Link(setting) => {
+                let old = state.links().get(&setting.peer.chain_id);
+                Self::Link {
+                    setting: setting.clone(),
+                    abandons_messages: old.is_some_and(|old| old.generation != setting.generation),
+                }
+            }
             ChangeRequest::Config(key, _) if key == PROTOCOL_VERSION => Self::Version,
             ChangeRequest::Config(key, _) => Self::Setting {
                 key: key.clone(),
@@ -264,12 +276,44 @@ impl Effect {
                 "passes once every sealer's program has this version; observers without it stop".to_owned()
             }
             Self::Extension { is_on: false } => "calls to the extension fail, and its storage is kept".to_owned(),
+            Self::Link {
+                setting,
+                abandons_messages,
+            } => link_text(setting, *abandons_messages),
             Self::Setting {
                 key,
                 voted: Some(value),
             } => format!("replaces the {key} of {value} that an earlier vote set"),
             Self::Setting { key, voted: None } => format!("replaces the {key} with which the group was founded"),
         }
+    }
+}
+
+/// Describes what the group relies on once it has this `setting` of a link.
+fn link_text(setting: &LinkSetting, abandons_messages: bool) -> String {
+    let loss = if abandons_messages {
+        "; all messages that have not been executed yet are lost"
+    } else {
+        ""
+    };
+    if !setting.is_open() {
+        return format!("no message is sent, accepted or executed until a vote reopens the link{loss}");
+    }
+    format!(
+        "contracts here believe whatever the peer's sealers certify. By the peer's own account, {}. Confirm the fingerprint {} \
+         with several of its members{loss}",
+        describe_sole_power(setting.peer.sole_power),
+        setting.peer.fingerprint()
+    )
+}
+
+/// Describes what one company of a link's peer can do.
+pub const fn describe_sole_power(power: SolePower) -> &'static str {
+    match power {
+        SolePower::Nothing => "no company can stop, fork or forge its messages alone",
+        SolePower::Stop => "one company can stop its messages alone, but not forge them",
+        SolePower::Fork => "one company can fork it alone, and so send messages that its other members never see",
+        SolePower::Forge => "one company can FORGE ANY MESSAGE alone",
     }
 }
 

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{
-    Agreed, AgreedExtension, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, MemberRole, SignedRequests,
+    Agreed, AgreedExtension, AgreedLink, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, MemberRole,
+    SignedRequests,
 };
-use althing_governance::{Change, ChangeRequest, ChangeSyntaxError, Governance, Role};
+use althing_governance::{Change, ChangeRequest, ChangeSyntaxError, Governance, LinkError, LinkSetting, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
@@ -106,7 +107,8 @@ pub fn entries(
         .chain(seats)
         .chain(settings)
         .chain(permissions)
-        .chain(extensions);
+        .chain(extensions)
+        .chain(agreed.links.iter().map(|it| link_entry(PATH, it)));
     let lists = agreed.proposals.iter().enumerate();
     let lists = lists.map(|(index, list)| entries_of_proposal(index, list, nodes, accounts));
     let mut resolved = vec![];
@@ -196,6 +198,27 @@ fn extension_entry(path: &str, declared: &AgreedExtension) -> Result<Entry, Unre
             error: error.into(),
         }),
     }
+}
+
+fn link_entry(path: &str, declared: &AgreedLink) -> Result<Entry, Unresolved> {
+    let field = format!("{path}.links[{}]", declared.chain_id);
+    match link_setting(declared) {
+        Ok(setting) => entry(field, ChangeRequest::Link(Box::new(setting)), declared.change, false),
+        Err(error) => Err(Unresolved::Syntax {
+            field,
+            error: error.into(),
+        }),
+    }
+}
+
+fn link_setting(declared: &AgreedLink) -> Result<LinkSetting, LinkError> {
+    let setting = LinkSetting {
+        peer: declared.offer.parse()?,
+        trust_days: u32::try_from(declared.trust_days).map_err(|_| LinkError::Range)?,
+        generation: u32::try_from(declared.generation).map_err(|_| LinkError::Range)?,
+    };
+    let is_same_chain = u64::try_from(declared.chain_id) == Ok(setting.peer.chain_id);
+    is_same_chain.then_some(setting).ok_or(LinkError::Peer)
 }
 
 fn permission_entry(

@@ -48,7 +48,7 @@ pub use approval::{AgencyRequest, Votable, votable};
 pub use awaited::{AwaitedReason, AwaitedSealer, awaited_sealers};
 pub use change::{Change, Stage};
 pub use decision::{AgencyRole, Decision, DecisionError, Directory, TitleError, check_title};
-pub use effect::{Deployment, Effect, Majority, SealerTolerance};
+pub use effect::{Deployment, Effect, Majority, SealerTolerance, describe_sole_power};
 pub use entry::{Entry, Unresolved, entries, requested_entries};
 pub use names::{Names, UnverifiedKey, account_of, role_text};
 pub use standing::{PartialMember, partial_members};

@@ -105,6 +105,7 @@ impl<'a> Names<'a> {
             Subject::Threshold => "threshold".to_owned(),
             Subject::Config(key) => key.clone(),
             Subject::Extension(name) => format!("extension {name}"),
+            Subject::Link(chain_id) => format!("link to chain {chain_id}"),
             Subject::Operator(account) => format!("operator {}", self.agency(account)),
             Subject::Account(account) => format!("frozen {}", self.agency(account)),
             Subject::Permission(permission) => format!("permission {permission}"),
@@ -188,6 +189,13 @@ impl<'a> Names<'a> {
                 format!("version {} at {}", setting.version, setting.address)
             }
             Value::Extension(_) => "off".to_owned(),
+            Value::Link(Some(setting)) if setting.is_open() => {
+                format!(
+                    "open, trusted for {} days, generation {}",
+                    setting.trust_days, setting.generation
+                )
+            }
+            Value::Link(_) => "closed".to_owned(),
             Value::Grantees(grantees) => match grantees.entries().len() {
                 0..=ENTRIES_SHOWN => self.grantees(grantees),
                 count => format!("{count} entries"),
@@ -290,6 +298,7 @@ impl<'a> Names<'a> {
             | ChangeRequest::Access(AccessRule::Frozen { .. }, _)
             | ChangeRequest::Threshold(_)
             | ChangeRequest::Extension(_)
+            | ChangeRequest::Link(_)
             | ChangeRequest::Config(..) => None,
         };
         key.into_iter().collect()

@@ -71,7 +71,7 @@ pub struct VotePlan {
 }
 
 /// Returns whether a person must cast the vote, which is the case for forced changes, and for changes of the committee,
-/// of a governance key or of the rules for contracts and tables (spec/governance.md 1).
+/// of a governance key, of a link or of the rules for contracts and tables (spec/governance.md 1).
 pub fn needs_manual_vote(proposal: &Proposal) -> bool {
     // An agency without a seat replaces its key without a change of the committee.
     let replaces_key = matches!(
@@ -80,7 +80,8 @@ pub fn needs_manual_vote(proposal: &Proposal) -> bool {
     );
     // These rules are not in the governance state, so the operator could not foresee a refusal and would keep sending the vote.
     let changes_access = proposal.requests().any(|it| matches!(it, ChangeRequest::Access(..)));
-    proposal.is_forced() || proposal.changes_committee() || replaces_key || changes_access
+    let changes_link = proposal.requests().any(|it| matches!(it, ChangeRequest::Link(_)));
+    proposal.is_forced() || proposal.changes_committee() || replaces_key || changes_access || changes_link
 }
 
 /// Returns why nobody should vote for a list whose removals would leave fewer `live` sealers than a quorum. The chain would

@@ -308,6 +308,17 @@ catalogue! {
             its network links",
             "请该共识节点所属的机构检查 `min_block_generation_time` 设置，以及机器的负载、磁盘和网络链路。";
     }
+    LinkStopped: Warning, Reports {
+        headline: "a link to another group has stopped", "与其他群组的链接已停止";
+        remedy: "find the cause with the peer's members, get a new offer from them, and vote for it with {program} link open \
+            (docs/guides/links.md)",
+            "请与对方群组的成员查明原因，向其索取新的链接凭据，并通过 `link open` 投票。";
+    }
+    LinkNotRelayed: Warning, Reports {
+        headline: "one of its links does not move", "有链接长时间没有进展";
+        remedy: "declare a relayer in spec.local.relayers, or read its output to see why it waits (docs/guides/links.md)",
+            "请在 `spec.local.relayers` 中声明中继程序，或查看其输出以了解等待的原因。";
+    }
     OtherBranch: Warning, Reports {
         headline: "its members have different blocks", "成员之间的区块不一致";
         remedy: "a recovery has abandoned one of the two branches. Stop the clients of both, and ask that agency which \

@@ -486,6 +486,9 @@ pub struct StatusDetails {
     /// Whether a Group has ever had an archive node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
+    /// The accounts of a Group's relayers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub relayers: Vec<althing_crds::v1alpha1::RelayerStatus>,
     /// The number of recoveries from a lost quorum that a Group's chain has recorded, or `None` if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recoveries: Option<u32>,
@@ -510,7 +513,7 @@ pub struct StatusDetails {
     /// The identifier of the disruption rule that blocks a Node's restart or eviction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
-    /// The accounts of a Bridge's signers, and the state of its local agents (relayers). A local agent's account is
+    /// The accounts of a Bridge's signers, and the state of its local agents. A local agent's account is
     /// kept once known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<BridgeSignerStatus>,

@@ -57,8 +57,7 @@ pub fn suspended_by(manifests: &NamespaceManifests, object: &ObjectRef) -> Optio
     asking.last().map(|layer| layer.object)
 }
 
-/// Returns whether `spec.suspend` of the Agency or its Consortium stops the agency's nodes and bridge agents
-/// (relayers).
+/// Returns whether `spec.suspend` of the Agency or its Consortium stops the agency's nodes and bridge agents.
 pub fn suspends_agency(manifests: &NamespaceManifests, agency: &AgencyName) -> bool {
     suspended_by(manifests, &ObjectRef::Agency(agency.clone())).is_some()
 }

@@ -23,6 +23,8 @@ impl From<&Identity> for ObjectRef {
             | Identity::Governance(name)
             | Identity::Sdk(name)
             | Identity::Admin(name)
+            | Identity::Relayer(name)
+            | Identity::SmRelayer(name)
             | Identity::ClientAuthority(name) => Self::Agency(name.clone()),
             Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => Self::Node(name.clone()),
             Identity::Agent(name) => Self::Bridge(name.bridge().clone()),

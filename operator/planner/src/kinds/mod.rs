@@ -22,6 +22,7 @@ pub mod inherited;
 mod issuer;
 pub mod key;
 pub mod node;
+pub(crate) mod own_nodes;
 mod scheduling;
 mod settings;
 pub(crate) mod signer;

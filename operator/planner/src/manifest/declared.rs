@@ -69,8 +69,10 @@ impl Declared for Node {
 
 impl Declared for Bridge {
     fn references(&self) -> Vec<(Kind, &str)> {
-        let groups = [&self.spec.group].into_iter().chain(&self.spec.foreign.group);
         let agencies = self.spec.signers.iter().map(|it| (Kind::Agency, it.agency.as_str()));
-        groups.map(|it| (Kind::Group, it.as_str())).chain(agencies).collect()
+        [(Kind::Group, self.spec.group.as_str())]
+            .into_iter()
+            .chain(agencies)
+            .collect()
     }
 }

@@ -77,7 +77,7 @@ impl Outcomes {
             .collect()
     }
 
-    /// Returns the bridge agents (relayers) that should run, excluding those of suspended agencies and undeployed
+    /// Returns the bridge agents that should run, excluding those of suspended agencies and undeployed
     /// bridges.
     pub(super) fn agents(&self, ctx: &Context<'_>) -> Agents {
         let mut agents = Agents::new();
@@ -103,7 +103,7 @@ impl Outcomes {
 }
 
 /// Fails if `spec.contracts` was removed from a Bridge that does not set `spec.allowDelete`. A Git
-/// revert can easily remove the field, and that stops the agents (relayers) just as a deletion does.
+/// revert can easily remove the field, and that stops the agents just as a deletion does.
 fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -> Outcome<()> {
     if object.spec.contracts.is_some() || object.spec.allow_delete {
         return Ok(());

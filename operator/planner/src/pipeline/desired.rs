@@ -74,6 +74,7 @@ impl Outcomes {
             secrets: runtimes().filter_map(|run| self.secrets(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
+            relayers: self.desired_relayers(ctx),
             signers: signer::desired(&self.signers),
             console: crate::kinds::console::desired(ctx),
             trust: self.trust(),

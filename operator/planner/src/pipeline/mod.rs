@@ -5,7 +5,7 @@
 //! 2. `outcomes` validates and plans each object, with the rules in `kinds`. `conflicts`, `peer_limits` and
 //!    `genesis_size` then stall objects whose settings conflict or exceed a limit, and `membership` derives each node's
 //!    groups.
-//! 3. `bridges` plans the bridges and their agents.
+//! 3. `bridges` plans the bridges and their agents, and `relayers` the relayers of links.
 //! 4. `exchange::bundle_gossip` verifies the bundles received from peers, and selects those to store.
 //! 5. `checkpoints` chooses the block of each group that each local agency trusts.
 //! 6. `exchange::signing` plans the signatures over the public data for other agencies.
@@ -30,6 +30,7 @@ mod membership;
 pub(crate) mod outcomes;
 mod peer_limits;
 mod processes;
+pub(crate) mod relayers;
 mod revocation_cost;
 pub(crate) mod revocations;
 pub(crate) mod runtimes;

@@ -38,6 +38,7 @@ pub(crate) struct Outcomes {
     pub(crate) nodes: BTreeMap<NodeName, Outcome<PlannedNode>>,
     pub(crate) groups: BTreeMap<GroupName, Outcome<PlannedGroup>>,
     pub(crate) bridges: BTreeMap<BridgeName, Outcome<PlannedBridge>>,
+    pub(crate) relayers: super::relayers::PlannedRelayers,
     pub(crate) signers: BTreeMap<SignerName, Outcome<Signer>>,
 }
 
@@ -96,6 +97,7 @@ impl Outcomes {
             nodes,
             groups,
             bridges: BTreeMap::new(),
+            relayers: BTreeMap::new(),
             signers: signer::plan(ctx, &mut orders.keys),
         };
         outcomes.refuse_conflicts(ctx);
@@ -105,6 +107,7 @@ impl Outcomes {
         outcomes.hold_disputed_groups(ctx);
         outcomes.hold_unsaved_groups(ctx, orders);
         outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
+        outcomes.relayers = outcomes.plan_relayers(ctx, &mut orders.keys);
         outcomes
     }
 

@@ -16,14 +16,14 @@ pub const KEY_FILE: &str = "agent.key";
 /// The name of the file with the foreign chain's RPC URLs in a bridge agent's folder. It is also the key of that entry
 /// in the Secret.
 pub const URLS_FILE: &str = "urls";
-/// The maximum number of bridge agents (relayers) in one namespace. Each has a copy of its allow list, so small
+/// The maximum number of bridge agents in one namespace. Each has a copy of its allow list, so small
 /// manifests could otherwise demand gigabytes (ADR 0121).
 pub const AGENTS_MAX: usize = 64;
 
-/// The number of characters to which each message from a bridge agent (relayer) is truncated.
+/// The number of characters to which each message from a bridge agent is truncated.
 const TEXT_CHARS_MAX: usize = 480;
 
-/// The desired bridge agents (relayers). An agent that is not in the map is stopped. `None` means that the agent cannot
+/// The desired bridge agents. An agent that is not in the map is stopped. `None` means that the agent cannot
 /// be planned now and is left unchanged.
 pub type Agents = BTreeMap<AgentName, Option<Agent>>;
 
@@ -33,15 +33,14 @@ pub fn token_file(node: &NodeName) -> String {
     format!("{node}.token")
 }
 
-/// A bridge agent (relayer) that should run. Besides the configuration, its folder needs its key, the foreign chain's
+/// A bridge agent that should run. Besides the configuration, its folder needs its key, the foreign chain's
 /// URLs, and either the agency's [`crate::sdk`] files for TLS or the [`token_file`] of each of its nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Agent {
     pub config: Config,
-    /// The name of the Secret with the foreign chain's RPC URLs ([`URLS_FILE`]), or `None` if the foreign chain is a
-    /// group.
-    pub endpoints_secret: Option<String>,
-    /// The local nodes to which the agent (relayer) sends RPC requests.
+    /// The name of the Secret with the foreign chain's RPC URLs ([`URLS_FILE`]).
+    pub endpoints_secret: String,
+    /// The local nodes to which the agent sends RPC requests.
     pub nodes: BTreeSet<NodeName>,
 }
 
@@ -59,9 +58,9 @@ pub enum ObservedAgent {
 /// the cluster can forge its agents' answers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AgentReport {
-    /// The most serious problem that keeps the agent (relayer) from working, if any.
+    /// The most serious problem that keeps the agent from working, if any.
     pub obstacle: Option<Problem>,
-    /// The most serious problem that does not keep the agent (relayer) from working, if any.
+    /// The most serious problem that does not keep the agent from working, if any.
     pub warning: Option<Problem>,
     /// How the contracts differ from the declared settings, if they do.
     pub difference: Option<Problem>,

@@ -42,10 +42,14 @@ pub enum Identity {
     Listener(NodeName),
     /// The TLS server key of a node's channel port, for FISCO SDKs that support only secp256k1 (ADR 0072).
     Channel(NodeName),
-    /// The key of the account with which a bridge agent (relayer) signs on both chains. It has no certificate.
+    /// The key of the account with which a bridge agent signs on both chains. It has no certificate.
     Agent(AgentName),
     /// The key with which the signer of an HSM authenticates itself and its callers. It has no certificate.
     Signer(SignerName),
+    /// The key of the account with which an agency's relayers send in groups with standard cryptography. It has no certificate.
+    Relayer(AgencyName),
+    /// The same for groups with SM cryptography.
+    SmRelayer(AgencyName),
 }
 
 /// The role of a key, without its owner. It is the first part of an identity's text form, `kind/owner`.
@@ -70,15 +74,19 @@ pub enum IdentityKind {
     Listener,
     /// The secp256k1 TLS key of a node's port for FISCO SDKs ([`Identity::Channel`]).
     Channel,
-    /// The account key of a bridge agent (relayer) ([`Identity::Agent`]).
+    /// The account key of a bridge agent ([`Identity::Agent`]).
     Agent,
     /// The key of an HSM's signer ([`Identity::Signer`]).
     Signer,
+    /// The account key of relayers in the standard edition ([`Identity::Relayer`]).
+    Relayer,
+    /// The account key of relayers in the SM edition ([`Identity::SmRelayer`]).
+    SmRelayer,
 }
 
 impl IdentityKind {
     /// All kinds of identity, in the order of their declaration.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::ChainCa,
         Self::AgencyCa,
         Self::Governance,
@@ -90,6 +98,8 @@ impl IdentityKind {
         Self::Channel,
         Self::Agent,
         Self::Signer,
+        Self::Relayer,
+        Self::SmRelayer,
     ];
 
     /// Returns the kind's name in kebab case, such as `chain-ca` or `node`.
@@ -106,15 +116,23 @@ impl IdentityKind {
             Self::Channel => "channel",
             Self::Agent => "agent",
             Self::Signer => "signer",
+            Self::Relayer => "relayer",
+            Self::SmRelayer => "sm-relayer",
         }
     }
 
     /// Returns whether a lost key of this kind is generated again. This holds for the keys between an agency's nodes and
-    /// its clients, which no other agency knows.
+    /// its clients, which no other agency knows, and for those of relayers, which need only the right to send.
     pub const fn is_replaceable(self) -> bool {
         matches!(
             self,
-            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel
+            Self::Sdk
+                | Self::Admin
+                | Self::ClientAuthority
+                | Self::Listener
+                | Self::Channel
+                | Self::Relayer
+                | Self::SmRelayer
         )
     }
 
@@ -127,7 +145,7 @@ impl IdentityKind {
     /// Returns what keys of this kind are used for.
     pub const fn purpose(self) -> KeyPurpose {
         match self {
-            Self::Governance | Self::Agent => KeyPurpose::Account,
+            Self::Governance | Self::Agent | Self::Relayer | Self::SmRelayer => KeyPurpose::Account,
             Self::Channel => KeyPurpose::Channel,
             _ => KeyPurpose::Identity,
         }
@@ -137,10 +155,15 @@ impl IdentityKind {
     /// TLS with clients use standard curves in both editions.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
-            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel | Self::Signer => {
-                Cryptography::Standard
-            }
+            Self::Sdk
+            | Self::Admin
+            | Self::ClientAuthority
+            | Self::Listener
+            | Self::Channel
+            | Self::Signer
+            | Self::Relayer => Cryptography::Standard,
             Self::ChainCa | Self::AgencyCa | Self::Governance | Self::Node | Self::Agent => consortium,
+            Self::SmRelayer => Cryptography::Sm,
         };
         KeyKind::new(self.purpose(), edition)
     }
@@ -167,6 +190,8 @@ impl Identity {
             IdentityKind::Channel => node().map(Self::Channel),
             IdentityKind::Agent => owner.to_owned().try_into().ok().map(Self::Agent),
             IdentityKind::Signer => owner.to_owned().try_into().ok().map(Self::Signer),
+            IdentityKind::Relayer => agency().map(Self::Relayer),
+            IdentityKind::SmRelayer => agency().map(Self::SmRelayer),
         }
     }
 
@@ -174,6 +199,14 @@ impl Identity {
     pub fn parse(text: &str) -> Option<Self> {
         let (kind, owner) = text.split_once('/')?;
         Self::of(IdentityKind::ALL.into_iter().find(|it| it.as_str() == kind)?, owner)
+    }
+
+    /// Returns the identity of the key with which an agency's relayers send in groups of this edition.
+    pub fn relayer(agency: &AgencyName, edition: Cryptography) -> Self {
+        match edition {
+            Cryptography::Standard => Self::Relayer(agency.clone()),
+            Cryptography::Sm => Self::SmRelayer(agency.clone()),
+        }
     }
 
     /// Returns the identity of the root CA key in a consortium's `spec.registrar.secretName`.
@@ -234,6 +267,8 @@ impl Identity {
             Self::Channel(_) => IdentityKind::Channel,
             Self::Agent(_) => IdentityKind::Agent,
             Self::Signer(_) => IdentityKind::Signer,
+            Self::Relayer(_) => IdentityKind::Relayer,
+            Self::SmRelayer(_) => IdentityKind::SmRelayer,
         }
     }
 
@@ -248,6 +283,8 @@ impl Identity {
             | Self::Governance(name)
             | Self::Sdk(name)
             | Self::Admin(name)
+            | Self::Relayer(name)
+            | Self::SmRelayer(name)
             | Self::ClientAuthority(name) => name.as_str(),
             Self::Node(name) | Self::Listener(name) | Self::Channel(name) => name.as_str(),
         }

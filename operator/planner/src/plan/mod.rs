@@ -21,6 +21,7 @@ mod observed;
 mod platform;
 mod pod_problem;
 pub mod process;
+pub mod relayer;
 pub mod signer;
 pub mod step;
 pub mod user_secrets;
@@ -90,7 +91,7 @@ impl NamespacePlan {
     }
 }
 
-/// The desired state of a namespace: its keys, genesis records, files, processes and bridge agents (relayers).
+/// The desired state of a namespace: its keys, genesis records, files, processes and bridge agents.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Desired {
     /// All identities whose private key belongs in this namespace, including keys that are not generated yet.
@@ -112,10 +113,13 @@ pub struct Desired {
     pub secrets: BTreeMap<NodeName, Vec<UserSecret>>,
     /// The addresses and peers of each node in `processes`.
     pub network: Vec<NodeNetwork>,
-    /// The desired bridge agents (relayers). They are stateless and need no rolling restart, so they are applied
+    /// The desired bridge agents. They are stateless and need no rolling restart, so they are applied
     /// directly and have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
+    /// The desired relayers of links. Like agents, they have no entries in the plan's steps.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub relayers: relayer::Relayers,
     /// The desired signers of HSMs. Like agents, they have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub signers: signer::Signers,

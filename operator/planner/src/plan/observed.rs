@@ -105,12 +105,14 @@ pub struct ObservedCredentials {
 /// The programs that run beside the nodes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ObservedServices {
-    /// The state of each bridge agent (relayer) that has been started.
+    /// The state of each bridge agent that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The state of the pods of each signer. It is empty on a single machine, where signers are started before each step.
     pub signers: BTreeMap<SignerName, ObservedSigner>,
     /// The reason why the pod of the shared web console does not run, if one is known.
     pub console_problem: Option<PodProblem>,
+    /// The reason why a relayer does not run, by its group and the chain id of the peer.
+    pub relayer_problems: BTreeMap<(GroupName, u64), String>,
 }
 
 /// The nodes' processes, and what decides about their restarts.

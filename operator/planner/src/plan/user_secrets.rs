@@ -11,6 +11,8 @@ use serde::Serialize;
 
 use super::agent::URLS_FILE;
 use super::console::CLIENT_SECRET_FILE;
+use super::relayer;
+use crate::sdk;
 
 const CONNECTION_FOLDER: &str = "store";
 /// The folder for the files of the Consortium's Secrets. It differs from that of a Node's own Secrets, because a
@@ -197,6 +199,25 @@ impl UserSecret {
             folder: althing_signer_types::SECRET_FOLDER,
             files: althing_signer_types::SECRET_FILES,
             required_key: Some(althing_signer_types::PIN_FILE),
+            blocks_start: false,
+        }
+    }
+
+    /// Describes the Secret `name` as the way in which a relayer reaches its link's peer.
+    pub fn peer_endpoints(name: &str) -> Self {
+        Self {
+            field: "spec.local.relayers",
+            name: name.to_owned(),
+            label: Some(SecretLabel::User),
+            folder: relayer::FOLDERS[1],
+            files: &[
+                relayer::URLS_FILE,
+                relayer::TOKEN_FILE,
+                sdk::TRUST,
+                sdk::CERTIFICATE,
+                sdk::KEY,
+            ],
+            required_key: Some(relayer::URLS_FILE),
             blocks_start: false,
         }
     }

@@ -151,10 +151,6 @@ fn bridge_is_refused_where_one_agency_controls_a_group() {
             "agency-a alone can decide a vote",
         ),
         (with_genesis("committee", Value::Null), "there is no committee"),
-        (
-            with_bridge(json!({"contracts": null, "foreign": {"group": "group-2"}})),
-            "in Group group-2",
-        ),
     ] {
         let mut edge = MemoryEdge::default();
         let plan = edge.converge(&all, "trade", now()).1;
@@ -200,19 +196,16 @@ fn agent_asks_only_the_nodes_of_its_agency() {
     let Some(mut edge) = working() else { return };
     let plan = apply(&mut edge, json!({}));
     assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::InSync));
-    let plan = apply(&mut edge, json!({"foreign": {"group": "group-2"}}));
-    assert_eq!(plan.desired.agents[&agent('a')], None);
-    assert!(ready(&plan).message.contains("agency-a has no node in Group group-2"));
     let planned = plan.desired.agents[&agent('b')].as_ref().unwrap();
     let nodes = &crate::support::namespace_of(&sample(), "trade").nodes;
     assert!(planned.nodes.iter().all(|it| nodes[it].spec.agency == "agency-b"));
-    let foreign = &planned.config.chains.foreign;
-    let Endpoints::Nodes { urls, tls, tokens } = &foreign.endpoints else {
-        panic!("{foreign:?}");
+    let home = &planned.config.chains.home;
+    let Endpoints::Nodes { urls, tls, tokens } = &home.endpoints else {
+        panic!("{home:?}");
     };
-    assert!(urls[0].ends_with("/group/2") && tls.is_none() && tokens.len() == urls.len());
+    assert!(urls[0].ends_with("/group/1") && tls.is_none() && tokens.len() == urls.len());
     assert_eq!(
-        (foreign.finality, planned.config.settings.signers.len()),
+        (home.finality, planned.config.settings.signers.len()),
         (Finality::Depth(0), 3)
     );
 }
@@ -256,8 +249,8 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
         ),
         (json!({"withdrawalFee": {"basisPoints": 0}}), "1 to 1000"),
         (
-            json!({"foreign": {"group": "group-2", "chainId": 1}}),
-            "the chain id of Group group-2",
+            json!({"foreign": {"chainId": 663_879_681, "endpointsSecretName": "ethereum"}}),
+            "another chain id than that of Group group-1",
         ),
     ] {
         let plan = apply(&mut edge, fields);

@@ -34,6 +34,7 @@ mod manifests;
 mod mutations;
 mod offers;
 mod partners;
+mod relayers;
 mod requests;
 mod restores;
 mod revocations;

@@ -83,7 +83,7 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
             UserSecret::endpoints("other"),
         );
         it.observed.credentials.secret_faults.insert(secret, String::new());
-        spec(it).foreign.endpoints_secret_name = Some("other".to_owned());
+        spec(it).foreign.endpoints_secret_name = "other".to_owned();
     });
     assert_eq!(unlabelled.delete, []);
     assert!(unlabelled.apply.iter().all(|it| it.child.name == "bridge.rlc.accepted"));

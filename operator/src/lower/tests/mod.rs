@@ -7,6 +7,7 @@ mod inherited_backups;
 mod issuers;
 mod platform;
 mod pods;
+mod relayers;
 mod stores;
 mod user_secrets;
 

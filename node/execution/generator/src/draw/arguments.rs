@@ -2,10 +2,12 @@
 
 use alloy_dyn_abi::DynSolValue;
 use alloy_primitives::keccak256;
+use alloy_sol_types::SolCall;
 use althing_crypto::{SmSuite, Suite};
 use althing_execution::{alive_call, alive_digest, recover_call};
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_governance::{GovernanceLimits, Proposal, setting_names};
+use althing_governance::{GovernanceLimits, LinkPeer, Proposal, SolePower, setting_names};
+use althing_link::abi::{gasLimitCall, interoperable_address};
 use althing_types::genesis::handle_address;
 use althing_types::text::shortened;
 use althing_types::{Address, B256, GroupId, Recovery, SealerSet, U256};
@@ -21,6 +23,16 @@ pub(super) const KEY_FIELD: &str = "id";
 pub(super) const VALUE_FIELDS: &str = "a,b";
 /// The signature of the function that some calls of ordinary contracts name, and that is declared as parallel.
 pub(super) const DECLARED_FUNCTION: &str = "f(uint256,string)";
+/// The group to which votes open a link. It does not exist, so only the simulator gets messages accepted and executed.
+const PEER: LinkPeer = LinkPeer {
+    chain_id: 9,
+    genesis: B256::repeat_byte(9),
+    is_sm: false,
+    height: 0,
+    sealers: B256::repeat_byte(9),
+    recovery: B256::ZERO,
+    sole_power: SolePower::Nothing,
+};
 
 /// Draws the input of a call to `function`. Most inputs are well-formed and have plausible arguments.
 pub(super) fn input(choices: &mut Choices<'_>, scope: &Scope, function: &Function) -> Input {
@@ -86,10 +98,25 @@ fn argument(choices: &mut Choices<'_>, scope: &Scope, parameter: Parameter) -> D
         Parameter::SeenHash => DynSolValue::FixedBytes(choices.mostly(&[scope.block_hash], &[B256::ZERO]), 32),
         Parameter::Time => number(choices.mostly(&[scope.unix_ms + 60_000], &[0, u64::MAX])),
         Parameter::Hash => DynSolValue::FixedBytes(choices.pick(&[scope.block_hash, B256::ZERO]), 32),
+        Parameter::Selector => DynSolValue::FixedBytes(B256::right_padding_from(&attribute(choices)[..4]), 4),
+        Parameter::Peer => number(choices.mostly(&[PEER.chain_id], &[0, u64::MAX])),
+        Parameter::Sequence => number(choices.mostly(&[1, 2], &[0, 256, u64::MAX])),
+        Parameter::Recipient => interoperable_address(PEER.chain_id, contract(choices, scope))
+            .to_vec()
+            .into(),
+        Parameter::Attributes => DynSolValue::Array(choices.list(0..=2, |choices| attribute(choices).into())),
         // A string is encoded as `bytes`, which has the same encoding and need not be UTF-8.
         _ if choices.one_in(16) => odd_text(choices, scope).into(),
         _ => text(choices, scope, parameter).into_bytes().into(),
     }
+}
+
+/// Draws an attribute of a message.
+fn attribute(choices: &mut Choices<'_>) -> Vec<u8> {
+    let gas = U256::from(choices.mostly(&[100_000], &[0, u64::MAX]));
+    let mut attribute = gasLimitCall { gas }.abi_encode();
+    attribute[0] ^= u8::from(choices.one_in(6));
+    attribute
 }
 
 fn account(choices: &mut Choices<'_>, scope: &Scope) -> Address {
@@ -200,7 +227,7 @@ fn changes(choices: &mut Choices<'_>, scope: &Scope) -> String {
 fn change(choices: &mut Choices<'_>, scope: &Scope) -> String {
     let number = choices.mostly(&[1, 1, 1, 1, 2], &[0, u64::MAX]);
     let flag = !choices.one_in(3);
-    let request = match choices.index(10) {
+    let request = match choices.index(11) {
         0 => {
             let node = text(choices, scope, Parameter::Node);
             let role = choices.mostly(&["free", "observer", "sealer"], &["2"]);
@@ -230,6 +257,14 @@ fn change(choices: &mut Choices<'_>, scope: &Scope) -> String {
             format!(
                 "extension {name} {version} {}",
                 choices.mostly(&["0x5001"], &["0x5002", "0xffff"])
+            )
+        }
+        10 => {
+            let trust_days = choices.mostly(&[14], &[0, 366]);
+            format!(
+                "link {} {trust_days} {} {PEER}",
+                PEER.chain_id,
+                choices.mostly(&[1, 1, 2], &[0])
             )
         }
         _ => format!("access {} {flag}", access_rule(choices, scope)),

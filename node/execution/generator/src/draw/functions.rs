@@ -70,6 +70,14 @@ pub(crate) enum Parameter {
     SettingValue,
     PermissionName,
     FunctionSignature,
+    Selector,
+    /// The chain id of a link's peer.
+    Peer,
+    /// A position or a number of messages.
+    Sequence,
+    /// The interoperable address to which a message is sent.
+    Recipient,
+    Attributes,
 }
 
 impl Parameter {
@@ -79,9 +87,11 @@ impl Parameter {
             Self::Accounts => "address[]",
             Self::Flag => "bool",
             Self::Integer(name) | Self::Percent(name) => name,
-            Self::Height | Self::SeenHeight | Self::Time => "uint64",
+            Self::Height | Self::SeenHeight | Self::Time | Self::Peer | Self::Sequence => "uint64",
             Self::Hash | Self::SeenHash | Self::ProposalId => "bytes32",
-            Self::Data => "bytes",
+            Self::Data | Self::Recipient => "bytes",
+            Self::Attributes => "bytes[]",
+            Self::Selector => "bytes4",
             _ => "string",
         }
     }
@@ -266,6 +276,18 @@ const INTERFACES: &[Interface] = {
         ]),
         (Receiver::Contract(GOVERNANCE), &[Focus::Governance, Focus::Access], &[
             ("vote", &[Title, Changes, SeenHeight, SeenHash]),
+        ]),
+        (Receiver::Contract(althing_link::abi::GATEWAY), &[Focus::Governance], &[
+            ("supportsAttribute", &[Selector]),
+            ("sendMessage", &[Recipient, Data, Attributes]),
+            ("announce", &[Peer, Sequence]),
+            ("follow", &[Peer, Data, Data, Data]),
+            ("accept", &[Peer, Data, Data, Data]),
+            ("execute", &[Peer, Sequence]),
+            ("freeze", &[Peer, Data, Data, Data]),
+            ("link", &[Peer]),
+            ("outbox", &[Peer, Sequence, Sequence]),
+            ("inbox", &[Peer, Sequence, Sequence]),
         ]),
         (Receiver::Contract(PARALLEL_CONFIG), &[], &[
             ("registerParallelFunctionInternal", &[Contract, FunctionSignature, UINT]),

@@ -152,7 +152,12 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)>
     let votes = governance.single_votes(subject).into_iter();
     let number = |value: &Value| match value {
         Value::Number(number) => Some(*number),
-        Value::Role(_) | Value::Text(_) | Value::Flag(_) | Value::Grantees(_) | Value::Extension(_) => None,
+        Value::Role(_)
+        | Value::Text(_)
+        | Value::Flag(_)
+        | Value::Grantees(_)
+        | Value::Extension(_)
+        | Value::Link(_) => None,
     };
     votes
         .filter_map(|(account, value)| Some((account, number(&value)?)))

@@ -11,6 +11,7 @@ mod crypto;
 mod dag_transfer;
 #[cfg(test)]
 pub(super) mod example;
+pub(super) mod gateway;
 pub(super) mod governance;
 pub(super) mod handles;
 mod lifecycle;
@@ -41,6 +42,7 @@ const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
     (1, None, table_factory::KV_CONTRACT),
     (1, None, crypto::CONTRACT),
     (1, None, governance::CONTRACT),
+    (1, None, gateway::CONTRACT),
     (1, Some(privacy::OPTION), privacy::PAILLIER),
     (1, Some(privacy::OPTION), privacy::GROUP_SIGNATURE),
     (1, Some(privacy::OPTION), privacy::RING_SIGNATURE),

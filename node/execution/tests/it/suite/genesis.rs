@@ -7,6 +7,7 @@ use althing_execution::{
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, KV_TABLE_FACTORY, PARALLEL_CONFIG, TABLE_FACTORY};
+use althing_link::abi::GATEWAY;
 use althing_test_edition::Edition;
 use althing_types::genesis::{AccountText, Accounts, EvmOptions, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
@@ -33,10 +34,10 @@ fn changes(predeploys: &[Predeploy]) -> ChangeSet {
 fn predeploys_are_there_when_genesis_asks_for_them() {
     let none = changes(&[]);
     assert!(!none.accounts.contains_key(&MULTICALL3) && !none.accounts.contains_key(&CREATE2_DEPLOYER));
-    assert_eq!(none.accounts.len(), 15);
+    assert_eq!(none.accounts.len(), 16);
     assert_eq!(none.code.len(), 1);
     let both = changes(&[Predeploy::Multicall3, Predeploy::Create2]);
-    assert_eq!(both.accounts.len(), 15 + 2);
+    assert_eq!(both.accounts.len(), 16 + 2);
     for account in both.accounts.values() {
         let account = account.unwrap();
         assert_eq!((account.nonce, account.balance), (1, U256::ZERO));
@@ -112,6 +113,7 @@ fn system_contracts_have_stub_code_that_never_succeeds() {
             CHAIN_GOVERNANCE,
             CRYPTO,
             GOVERNANCE,
+            GATEWAY,
         ];
         let is_there = there.contains(&address);
         let account = state.account(&address).unwrap().unwrap();

@@ -17,6 +17,7 @@ mod genesis_snapshot;
 mod held_back;
 pub(crate) mod lifecycle;
 mod limits;
+mod links;
 mod membership;
 mod options;
 pub(crate) mod permission;

@@ -114,6 +114,7 @@ pub(super) fn examine(evidence: &Evidence<'_>, id: GroupId) -> Vec<Problem> {
     let loading = loading.map(|progress| check.problem(Reason::SnapshotNotLoaded, progress));
     (stopped.into_iter().chain(loading).chain(risks))
         .chain(check.slow_sealers())
+        .chain(check.links())
         .chain(check.other_branches())
         .chain(check.shared_stores())
         .collect()
@@ -219,6 +220,23 @@ impl GroupCheck<'_> {
             problem.cause += ". One more failure stops the group";
         }
         vec![problem]
+    }
+
+    /// Returns the problems of the links, according to the node with the newest block.
+    fn links(&self) -> Vec<Problem> {
+        let newest = self.members.iter().find(|(_, it)| it.height == self.height);
+        let links = newest.iter().flat_map(|(_, it)| &it.links);
+        let found: Vec<_> = links
+            .filter_map(|link| crate::links::trouble(link, self.evidence.now))
+            .collect();
+        let problem = |reason: Reason| {
+            let causes: Vec<_> = found.iter().filter(|it| it.0 == reason).map(|it| &it.1).collect();
+            (!causes.is_empty()).then(|| self.problem(reason, &abridge_list(causes.iter()).join("; ")))
+        };
+        [Reason::LinkStopped, Reason::LinkNotRelayed]
+            .into_iter()
+            .filter_map(problem)
+            .collect()
     }
 
     /// Returns a problem if live sealers take much longer for their blocks than the others.

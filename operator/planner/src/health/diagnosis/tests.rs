@@ -168,6 +168,15 @@ fn member_with_other_blocks_is_named() {
 }
 
 #[test]
+fn expired_link_is_a_problem_unless_a_vote_has_closed_it() {
+    let mut scene = Scene::new(1);
+    scene.group(0).links = vec![althing_types::status::LinkStatus::default()];
+    assert_eq!(scene.reasons(), [Reason::LinkStopped]);
+    scene.group(0).links[0].closed = true;
+    assert_eq!(scene.reasons(), []);
+}
+
+#[test]
 fn slow_sealer_is_named_unless_it_is_down() {
     let mut scene = Scene::new(1);
     scene.group(0).slow_sealers = vec![althing_types::status::SlowSealer {

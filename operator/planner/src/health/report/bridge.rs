@@ -78,7 +78,7 @@ impl StatusContext<'_> {
     }
 
     /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
-    /// all local agents (relayers) are suspended, because the Bridge then counts as suspended itself.
+    /// all local agents are suspended, because the Bridge then counts as suspended itself.
     fn too_few_signers(&self, planned: &PlannedBridge) -> Option<PlanError> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
         let signers = &planned.bridge.signers;
@@ -110,7 +110,7 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Returns why an agency's bridge agent (relayer) is not working, or `None` if it works or is suspended.
+    /// Returns why an agency's bridge agent is not working, or `None` if it works or is suspended.
     fn agent_error(&self, planned: &PlannedBridge, agency: &AgencyName) -> Option<PlanError> {
         if inherited::suspends_agency(self.ctx.manifests, agency) {
             return None;
@@ -149,26 +149,25 @@ impl StatusContext<'_> {
                 .any(|it| it.rpc_security == RpcSecurity::Tls),
             is_refused,
         };
-        planned.bridge.groups().find_map(|group| {
-            let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
-            Some(PlanError::pending(
-                Reason::NotPermitted,
-                format!("in Group {group}, {lack}"),
-            ))
-        })
+        let group = &planned.bridge.group;
+        let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
+        Some(PlanError::pending(
+            Reason::NotPermitted,
+            format!("in Group {group}, {lack}"),
+        ))
     }
 }
 
-/// The credentials of a bridge agent (relayer), for checking them against a group's read and send permissions.
+/// The credentials of a bridge agent, for checking them against a group's read and send permissions.
 struct Client<'a> {
     agency: &'a str,
     /// The governance account of the agent's agency.
     governance_account: Address,
     account: Address,
-    /// Whether the agent (relayer) authenticates with its agency's client certificate. Otherwise it uses its nodes'
+    /// Whether the agent authenticates with its agency's client certificate. Otherwise it uses its nodes'
     /// admin tokens, and may always read.
     has_certificate: bool,
-    /// Whether the agent (relayer) reports that its transactions are not getting through.
+    /// Whether the agent reports that its transactions are not getting through.
     is_refused: bool,
 }
 
@@ -205,7 +204,7 @@ const fn cause_of(error: &PlanError) -> &NotReadyCause {
     cause
 }
 
-/// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
+/// Derives a Bridge's overall state from the most serious problem among its agents. The message names one
 /// agent and counts the others with the same reason.
 fn overall(planned: &PlannedBridge, errors: &[(&AgencyName, PlanError)]) -> Progress {
     let lack = planned.lack();

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use althing_crds::v1alpha1::{MemberRole, PermissionName};
+use althing_crds::v1alpha1::{MemberRole, PermissionName, RelayerStatus};
 use althing_types::NodeId;
 use althing_types::status::GroupRole;
 
@@ -18,7 +18,7 @@ use crate::health::status::{
     StatusDetails, progress_conditions,
 };
 use crate::kinds::group::PlannedGroup;
-use crate::kinds::{Outcome, progress};
+use crate::kinds::{Outcome, PlanError, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 use crate::recovery;
@@ -117,7 +117,9 @@ impl StatusContext<'_> {
             found.extend(voted_out::condition(&details.voted_out, &details.voted_out_by));
         }
         let note = self.unknown_readers(name, &details);
+        let of_relayers = self.record_relayers(name, &mut details);
         let mut status = self.status(object, found, details);
+        of_relayers.iter().for_each(|note| status.add_note(note));
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
@@ -156,6 +158,34 @@ impl StatusContext<'_> {
             }
         }
         observers
+    }
+
+    /// Records the accounts of the group's relayers in the status, and returns a note for each that does not run.
+    fn record_relayers(&self, name: &GroupName, details: &mut StatusDetails) -> Vec<String> {
+        let mut notes = vec![];
+        details.relayers.clear();
+        for (chain_id, relayer) in self.outcomes.relayers.get(name).into_iter().flatten() {
+            let problem = match relayer {
+                Err(PlanError::Pending(cause) | PlanError::Stalled(cause)) => Some(&cause.message),
+                Ok(relayer) => {
+                    let [account, sm_account] = relayer.accounts.map(|it| format!("{it:#x}"));
+                    details.relayers.push(RelayerStatus {
+                        chain_id: chain_id.cast_signed(),
+                        account,
+                        sm_account,
+                    });
+                    self.ctx
+                        .observed
+                        .services
+                        .relayer_problems
+                        .get(&(name.clone(), *chain_id))
+                }
+            };
+            notes.extend(
+                problem.map(|why| format!("spec.local.relayers: the relayer for chain {chain_id} does not run: {why}")),
+            );
+        }
+        notes
     }
 
     /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.

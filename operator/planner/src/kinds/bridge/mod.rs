@@ -7,4 +7,4 @@ mod plan;
 mod validate;
 
 pub use plan::{BridgeDependencies, OwnSigner, PlannedBridge, check_distinct, group_hazard, plan, recorded_agents};
-pub use validate::{Foreign, ValidatedBridge, validate};
+pub use validate::{ValidatedBridge, validate};

@@ -8,21 +8,18 @@ use althing_crds::v1alpha1::{AgencyTolerance, BridgeSignerStatus};
 use althing_types::Address;
 use althing_types::genesis::Cryptography;
 
-use super::{Foreign, ValidatedBridge};
+use super::ValidatedBridge;
 use crate::governance::tolerance::{Owners, bridge_hazards, caveats, describe_powers};
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::PlannedGroup;
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Outcome, PlanError};
+use crate::kinds::{Context, Outcome, PlanError, own_nodes};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::{Agent, KEY_FILE, URLS_FILE, token_file};
-use crate::plan::{Endpoint, Identity, KeyOrder, KeyState, RpcSecurity, UserSecret};
+use crate::plan::{Identity, KeyOrder, KeyState, RpcSecurity, UserSecret};
 use crate::sdk;
 
-/// The maximum number of nodes per group that a bridge agent (relayer) uses as RPC endpoints.
-const NODES_MAX: usize = 4;
-
-/// The result of planning a bridge whose groups and agencies all exist.
+/// The result of planning a bridge whose group and agencies all exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedBridge {
     pub bridge: ValidatedBridge,
@@ -33,7 +30,7 @@ pub struct PlannedBridge {
     pub hazard: Option<PlanError>,
 }
 
-/// The planned bridge agent (relayer) of a local signer, or the reason why it cannot be planned. A failure does not
+/// The planned bridge agent of a local signer, or the reason why it cannot be planned. A failure does not
 /// affect other agents.
 pub type OwnSigner = Outcome<Agent>;
 
@@ -48,7 +45,7 @@ pub struct BridgeDependencies<'a> {
     pub owners: &'a Owners,
 }
 
-/// Lists the local agents (relayers) in a Bridge's `status.signers`, each with the unparsed text of its account.
+/// Lists the local agents in a Bridge's `status.signers`, each with the unparsed text of its account.
 pub fn recorded_agents<'a>(
     bridge: &'a BridgeName,
     signers: &'a [BridgeSignerStatus],
@@ -62,34 +59,20 @@ pub fn recorded_agents<'a>(
     })
 }
 
-/// Plans the agents (relayers) of one bridge, and adds their missing keys to `orders`.
+/// Plans the agents of one bridge, and adds their missing keys to `orders`.
 ///
 /// # Errors
 ///
 /// Fails if a Group or Agency that the bridge names is unavailable, or if the chain ids or the signers' accounts
-/// conflict. Also fails for a bridge that is not deployed yet if one agency controls a group of it.
+/// conflict. Also fails for a bridge that is not deployed yet if one agency controls its group.
 pub fn plan(
     ctx: &Context<'_>,
     bridge: ValidatedBridge,
     known: &BridgeDependencies<'_>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<PlannedBridge> {
-    let home = group(ctx, "spec.group", &bridge.group, known)?;
-    let (foreign, foreign_id) = match &bridge.foreign {
-        Foreign::Chain(id) => (None, *id),
-        Foreign::Group(name, given) => {
-            let found = group(ctx, "spec.foreign.group", name, known)?;
-            let id = found.genesis.genesis.evm_chain_id;
-            if let Some(given) = given.filter(|given| *given != id) {
-                return Err(PlanError::field(
-                    "spec.foreign.chainId",
-                    given,
-                    &format!("{id}, the chain id of Group {name}, or no value"),
-                ));
-            }
-            (Some(found), id)
-        }
-    };
+    let home = group(ctx, &bridge.group, known)?;
+    let foreign_id = bridge.foreign_chain_id;
     if foreign_id == home.genesis.genesis.evm_chain_id {
         let accepted = format!("another chain id than that of Group {}", bridge.group);
         return Err(PlanError::field(
@@ -98,9 +81,7 @@ pub fn plan(
             &accepted,
         ));
     }
-    let hazard = bridge
-        .groups()
-        .find_map(|name| group_hazard(name, &(known.tolerance)(name)?));
+    let hazard = (known.tolerance)(&bridge.group).and_then(|it| group_hazard(&bridge.group, &it));
     let recorded = recorded(ctx, &bridge.name);
     let hazard = match hazard {
         // A Bridge that already has keys is planned further, so that the agents of contracts that were given up are removed.
@@ -149,7 +130,6 @@ pub fn plan(
         bridge: &bridge,
         accounts: &accounts,
         home,
-        foreign: (foreign, foreign_id),
     };
     let own = keys.into_iter().map(|(agency, key)| {
         let agent = key.and_then(|_| planner.agent(&agency));
@@ -178,7 +158,7 @@ pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<Str
 }
 
 impl PlannedBridge {
-    /// Returns why no agent (relayer) of the bridge can run yet: a signer's account is unknown, or the contracts are
+    /// Returns why no agent of the bridge can run yet: a signer's account is unknown, or the contracts are
     /// not deployed. Returns `None` if neither applies.
     pub fn lack(&self) -> Option<PlanError> {
         lack(&self.bridge, &self.accounts)
@@ -201,12 +181,8 @@ fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> O
     })
 }
 
-fn group<'a>(
-    ctx: &Context<'_>,
-    field: &str,
-    name: &GroupName,
-    known: &BridgeDependencies<'a>,
-) -> Outcome<&'a PlannedGroup> {
+fn group<'a>(ctx: &Context<'_>, name: &GroupName, known: &BridgeDependencies<'a>) -> Outcome<&'a PlannedGroup> {
+    let field = "spec.group";
     let found = known
         .groups
         .get(name)
@@ -233,7 +209,7 @@ fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Addr
         .collect()
 }
 
-/// Returns the account of a local bridge agent (relayer), and plans the generation of its key if it is new. `given` is
+/// Returns the account of a local bridge agent, and plans the generation of its key if it is new. `given` is
 /// the account in the spec, and `recorded` the one in the status.
 ///
 /// A missing key is made again unless the spec gives its account. That is how a stolen one is replaced, and it is safe because
@@ -287,33 +263,25 @@ pub fn check_distinct(
     Ok(())
 }
 
-/// The inputs from which the configuration of each agent (relayer) of one bridge is built.
+/// The inputs from which the configuration of each agent of one bridge is built.
 struct Planner<'a> {
     ctx: &'a Context<'a>,
     known: &'a BridgeDependencies<'a>,
     bridge: &'a ValidatedBridge,
     accounts: &'a BTreeMap<AgencyName, Address>,
     home: &'a PlannedGroup,
-    /// The foreign chain: its Group, if it is a group of this namespace, and its chain id.
-    foreign: (Option<&'a PlannedGroup>, u64),
 }
 
 impl Planner<'_> {
     fn agent(&self, agency: &AgencyName) -> Outcome<Agent> {
         let bridge = self.bridge;
-        let mut nodes = BTreeSet::new();
-        let home = self.endpoints(agency, self.home, &mut nodes)?;
-        let foreign = self.foreign.0.map(|group| self.endpoints(agency, group, &mut nodes));
-        let foreign = foreign
-            .transpose()?
-            .unwrap_or_else(|| Endpoints::File(URLS_FILE.into()));
+        let (home, nodes) = self.endpoints(agency)?;
         lack(bridge, self.accounts).map_or(Ok(()), Err)?;
         let contracts = bridge.contracts.unwrap_or_default();
         let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
-        let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
-        let key = |name| (ObjectRef::Bridge(bridge.name.clone()), UserSecret::endpoints(name));
-        let faults = &self.ctx.observed.credentials.secret_faults;
-        if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
+        let secret = spec.map_or_default(|spec| spec.endpoints_secret(agency.as_str()).to_owned());
+        let key = (ObjectRef::Bridge(bridge.name.clone()), UserSecret::endpoints(&secret));
+        if let Some(fault) = self.ctx.observed.credentials.secret_faults.get(&key) {
             return Err(PlanError::pending(Reason::WrongEndpoints, fault));
         }
         let config = Config {
@@ -322,11 +290,11 @@ impl Planner<'_> {
             key_file: KEY_FILE.into(),
             chains: Sides {
                 foreign: Chain {
-                    chain_id: self.foreign.1,
-                    endpoints: foreign,
+                    chain_id: bridge.foreign_chain_id,
+                    endpoints: Endpoints::File(URLS_FILE.into()),
                     finality: bridge.finality,
                     contracts: contracts.foreign,
-                    owners: self.foreign.0.map(|_| self.known.owners.known()),
+                    owners: None,
                 },
                 home: Chain {
                     chain_id: self.home.genesis.genesis.evm_chain_id,
@@ -349,52 +317,23 @@ impl Planner<'_> {
         })
     }
 
-    /// Returns the RPC endpoints through which an agency's bridge agent (relayer) reads `group`, and adds their nodes
-    /// to `asked`.
+    /// Returns the RPC endpoints through which an agency's bridge agent reads the group, and their nodes.
     ///
     /// Only the agency's own nodes are used. An agent that trusted another agency's node would in effect give that
     /// agency a second signature.
-    fn endpoints(
-        &self,
-        agency: &AgencyName,
-        group: &PlannedGroup,
-        asked: &mut BTreeSet<NodeName>,
-    ) -> Outcome<Endpoints> {
-        let name = &group.group.name;
-        let id = group.group.id;
-        let is_its =
-            |node: &NodeName| (self.ctx.manifests.nodes.get(node)).is_some_and(|it| it.spec.agency == agency.as_str());
-        let placed = self.ctx.placement.iter();
-        let nodes = placed.filter(|(node, _)| is_its(node) && (self.known.takes_part)(node, name));
-        let nodes: Vec<_> = nodes.take(NODES_MAX).collect();
-        let Some((_, first)) = nodes.first() else {
-            let text = format!(
-                "Agency {agency} has no node in Group {name}, and an agent trusts only its own agency's nodes; add one, as an observer if need be (spec.agreed.members)"
-            );
-            return Err(PlanError::pending(Reason::DependencyNotReady, text));
-        };
-        asked.extend(nodes.iter().map(|(node, _)| (*node).clone()));
-        let plain = nodes.iter().filter(|(_, it)| it.rpc_security == RpcSecurity::Plain);
-        Ok(Endpoints::Nodes {
-            tokens: plain.map(|(node, _)| token_file(node).into()).collect(),
-            urls: nodes
-                .iter()
-                .map(|(_, it)| format!("{}/group/{id}", origin(it)))
-                .collect(),
-            tls: (first.rpc_security == RpcSecurity::Tls).then(|| ClientTls {
+    fn endpoints(&self, agency: &AgencyName) -> Outcome<(Endpoints, BTreeSet<NodeName>)> {
+        let takes_part = |node: &NodeName| (self.known.takes_part)(node, &self.home.group.name);
+        let nodes = own_nodes::of(self.ctx, agency, self.home, takes_part)?;
+        let plain = nodes.iter().filter(|it| it.security == RpcSecurity::Plain);
+        let endpoints = Endpoints::Nodes {
+            tokens: plain.map(|it| token_file(it.name).into()).collect(),
+            urls: nodes.iter().map(|it| it.url.clone()).collect(),
+            tls: (nodes[0].security == RpcSecurity::Tls).then(|| ClientTls {
                 ca_file: sdk::TRUST.into(),
                 certificate_file: sdk::CERTIFICATE.into(),
                 key_file: sdk::KEY.into(),
             }),
-        })
-    }
-}
-
-/// Returns the scheme, host and port of a node's RPC URL. With TLS, the host is the first DNS name in the node's
-/// certificate, which names its Service for clients.
-fn origin(node: &Endpoint) -> String {
-    match (node.rpc_security, node.dns_names.first()) {
-        (RpcSecurity::Tls, Some(name)) => format!("https://{name}:{}", node.ports.rpc),
-        _ => format!("http://{}:{}", node.client_listen, node.ports.rpc),
+        };
+        Ok((endpoints, nodes.iter().map(|it| it.name.clone()).collect()))
     }
 }

@@ -20,7 +20,7 @@ const DEFAULT_PAID_DELIVERIES: u32 = 200;
 pub struct ValidatedBridge {
     pub name: BridgeName,
     pub group: GroupName,
-    pub foreign: Foreign,
+    pub foreign_chain_id: u64,
     pub finality: Finality,
     pub token: Address,
     /// The agencies that sign transfers, each with its account if the spec gives one.
@@ -63,24 +63,6 @@ impl ValidatedBridge {
             ..self.settings.clone()
         })
     }
-
-    /// Returns the groups that the bridge connects: the one with the wrapped token, and the foreign chain if that is a group.
-    pub fn groups(&self) -> impl Iterator<Item = &GroupName> {
-        let foreign = match &self.foreign {
-            Foreign::Group(name, _) => Some(name),
-            Foreign::Chain(_) => None,
-        };
-        [&self.group].into_iter().chain(foreign)
-    }
-}
-
-/// A bridge's foreign chain, on which the original token is locked.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Foreign {
-    /// An outside chain with this chain id. Its RPC URLs come from a Secret.
-    Chain(u64),
-    /// Another Group of this namespace, with its expected chain id if the spec gives one.
-    Group(GroupName, Option<u64>),
 }
 
 /// Validates a Bridge's spec. Fails with a `PlanError::Stalled` that names the invalid field.
@@ -88,7 +70,6 @@ pub enum Foreign {
 /// This repeats the CRD's CEL rules, because they are not applied when a previously accepted spec is read back.
 pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
     let spec = &object.spec;
-    let foreign = foreign(spec)?;
     let (signers, owners) = signers(spec)?;
     let threshold = u8::try_from(spec.threshold).ok();
     let threshold = threshold.filter(|it| is_majority(usize::from(*it), signers.len()));
@@ -109,9 +90,10 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
     let first_owners = spec.contracts.as_ref().and_then(|it| it.founding.as_ref());
     Ok(ValidatedBridge {
         name: name.clone(),
-        group: group("spec.group", &spec.group)?,
-        finality: finality(spec.foreign.finality, &foreign)?,
-        foreign,
+        group: GroupName::new(&*spec.group)
+            .map_err(|_| PlanError::field("spec.group", format!("{:?}", spec.group), "the name of a Group"))?,
+        finality: finality(spec.foreign.finality)?,
+        foreign_chain_id: spec.foreign.chain_id.unsigned_abs(),
         token: address("spec.token.address", &spec.token.address)?,
         signers,
         owners,
@@ -139,10 +121,6 @@ fn founding(spec: &BridgeFounding) -> Outcome<Founding> {
     Ok(Founding { threshold, accounts })
 }
 
-fn group(field: &str, name: &str) -> Outcome<GroupName> {
-    GroupName::new(name).map_err(|_| PlanError::field(field, format!("{name:?}"), "the name of a Group"))
-}
-
 /// Parses a non-zero address. Mixed-case text must have a correct EIP-55 checksum, because tokens sent to a mistyped
 /// address are lost.
 fn address(field: &str, text: &str) -> Outcome<Address> {
@@ -155,30 +133,11 @@ fn address(field: &str, text: &str) -> Outcome<Address> {
     Ok(found)
 }
 
-fn foreign(spec: &BridgeSpec) -> Outcome<Foreign> {
-    let chain_id = spec.foreign.chain_id.map(i64::unsigned_abs);
-    match (&spec.foreign.group, &spec.foreign.endpoints_secret_name, chain_id) {
-        (Some(name), None, _) if *name != spec.group => {
-            Ok(Foreign::Group(group("spec.foreign.group", name)?, chain_id))
-        }
-        (None, Some(_), Some(chain_id)) => Ok(Foreign::Chain(chain_id)),
-        _ => {
-            let accepted = "either endpointsSecretName with chainId, or a group other than spec.group";
-            Err(PlanError::field(
-                "spec.foreign",
-                serde_json::json!(spec.foreign),
-                accepted,
-            ))
-        }
-    }
-}
-
-fn finality(spec: Option<BridgeFinality>, foreign: &Foreign) -> Outcome<Finality> {
-    match (spec.map(|it| (it.tag, it.depth)), foreign) {
-        (None, Foreign::Group(..)) => Ok(Finality::Depth(0)),
-        (None | Some((Some(FinalityTag::Finalized), None)), _) => Ok(Finality::Finalized),
-        (Some((Some(FinalityTag::Safe), None)), _) => Ok(Finality::Safe),
-        (Some((None, Some(depth))), _) => Ok(Finality::Depth(depth.unsigned_abs().into())),
+fn finality(spec: Option<BridgeFinality>) -> Outcome<Finality> {
+    match spec.map(|it| (it.tag, it.depth)) {
+        None | Some((Some(FinalityTag::Finalized), None)) => Ok(Finality::Finalized),
+        Some((Some(FinalityTag::Safe), None)) => Ok(Finality::Safe),
+        Some((None, Some(depth))) => Ok(Finality::Depth(depth.unsigned_abs().into())),
         _ => Err(PlanError::field(
             "spec.foreign.finality",
             serde_json::json!(spec),
@@ -199,10 +158,6 @@ fn signers(spec: &BridgeSpec) -> Outcome<Accounts> {
             .ok()
             .filter(|it| !signers.contains_key(it));
         let agency = agency.ok_or_else(|| PlanError::field(&field("agency"), &signer.agency, "each Agency once"))?;
-        if let (Some(secret), Some(_)) = (&signer.endpoints_secret_name, &spec.foreign.group) {
-            let accepted = "no value if spec.foreign.group is set, because an agent then uses its agency's nodes";
-            return Err(PlanError::field(&field("endpointsSecretName"), secret, accepted));
-        }
         if let Some(owner) = &signer.owner {
             owners.insert(agency.clone(), address(&field("owner"), owner)?);
         }

@@ -76,6 +76,7 @@ impl From<&GroupStatus> for StatusDetails {
             sealers: members(&status.sealers),
             observers: members(&status.observers),
             had_archive_node: status.had_archive_node,
+            relayers: status.relayers.clone(),
             recoveries: status.recoveries.and_then(|it| u32::try_from(it).ok()),
             voted_out_by: status.voted_out_by.clone(),
             voted_out: status

@@ -105,6 +105,7 @@ impl From<&StatusDetails> for GroupStatus {
             sealers: members(&details.sealers),
             observers: members(&details.observers),
             had_archive_node: details.had_archive_node,
+            relayers: details.relayers.clone(),
             recoveries: details.recoveries.and_then(|it| i32::try_from(it).ok()),
             voted_out_by: details.voted_out_by.iter().take(AGENCIES_MAX).cloned().collect(),
             voted_out: details
