@@ -68,14 +68,15 @@ def run(mutant, *command):
     return subprocess.run(command, env={**os.environ, "ALTHING_MUTANT": mutant}, capture_output=True, text=True)
 
 
-def find_by_seeds(name, simulator, options):
+def find_by_seeds(name, simulator, features, options):
     """Returns whether a seed fails with the mutant and passes without it, and a description."""
-    result = run(name, simulator, "--seeds", f"{options.first_seed}..{2**63}", "--seconds", str(options.seconds))
+    command = [simulator, "--features", features] if features else [simulator]
+    result = run(name, *command, "--seeds", f"{options.first_seed}..{2**63}", "--seconds", str(options.seconds))
     found = [(int(seed), what) for seed, what in re.findall(r"(?m)^seed (\d+): VIOLATION of ([^:]+)", result.stdout)]
     if not found:
         return False, (result.stdout or result.stderr).strip().rpartition("\n")[2]
     seed, invariant = min(found)
-    if run("", simulator, "--replay", str(seed)).returncode != 0:
+    if run("", *command, "--replay", str(seed)).returncode != 0:
         return False, f"seed {seed} fails without the mutant too"
     return True, f"seed {seed} violates {invariant}"
 
@@ -104,8 +105,8 @@ def main():
     missed = []
     for name in options.names or mutants:
         began = time.monotonic()
-        test = mutants[name].get("test")
-        is_found, how = find_by_test(name, tests, test) if test else find_by_seeds(name, simulator, options)
+        test, features = mutants[name].get("test"), mutants[name].get("features")
+        is_found, how = find_by_test(name, tests, test) if test else find_by_seeds(name, simulator, features, options)
         print(f"{name:<28} {'found ' if is_found else 'MISSED'} {time.monotonic() - began:4.0f} s  {how}", flush=True)
         if not is_found:
             missed.append(name)
