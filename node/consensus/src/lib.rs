@@ -39,6 +39,7 @@ mod domain;
 mod input;
 mod message;
 mod output;
+mod pace;
 pub mod pbft;
 mod protocol;
 pub mod raft;

@@ -13,8 +13,10 @@ pub struct Settings {
     /// How long a round may last while its leader is disconnected or timed out when it last led, until a proposal is
     /// seen.
     pub timeout_ms_absent: u64,
-    /// The minimum time between the parent's proposal and the next block, in milliseconds (ADR 0040).
+    /// The minimum average time from one proposal to the next, in milliseconds (ADR 0040).
     pub seal_pause_ms: u64,
+    /// How many of those pauses a quiet group can save, to make that many blocks without waiting.
+    pub block_burst: u64,
     /// How often an unanswered round change, or a vote of a later view, is sent again, in milliseconds.
     pub resend_ms: u64,
     /// How far ahead of this node's clock a proposal's time may be, in milliseconds.
@@ -24,13 +26,14 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    /// Returns the default timings that spec/ledger.md 2 and 3 specify.
+    /// Returns the default timings that spec/ledger.md 2 and 3 specify, without a burst of blocks.
     fn default() -> Self {
         Self {
             timeout_ms: 3_000,
             timeout_ms_max: 60_000,
             timeout_ms_absent: 300,
             seal_pause_ms: 100,
+            block_burst: 0,
             resend_ms: 1_000,
             ahead_ms_max: 15_000,
             steps: None,

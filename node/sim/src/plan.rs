@@ -194,6 +194,7 @@ impl Plan {
     fn draw_node_settings(&self, random: &mut Random) -> GroupConfig {
         let mut config = GroupConfig {
             index_accounts: random.per_mille(300),
+            block_burst: [0, 3, 100][random.index(3)],
             ..GroupConfig::default()
         };
         config.archive = !self.has(Feature::Retention) && random.per_mille(150);

@@ -228,9 +228,10 @@ impl Scenario {
         self.0.stall(node, task, ms);
     }
 
-    /// Restarts a node with another `consensus.min_block_generation_time`.
+    /// Restarts a node with another `consensus.min_block_generation_time`, and without bursts.
     pub fn set_block_interval(&mut self, node: usize, ms: u64) {
         self.0.plan.configs[node].min_block_generation_ms = ms;
+        self.0.plan.configs[node].block_burst = 0;
         self.restart(node);
     }
 

@@ -101,7 +101,8 @@ impl Pbft {
         });
         // The minimum block interval counts from the proposal, so that it overlaps with the round instead of adding to
         // it (ADR 0040).
-        self.pause_began_ms = self.round.began_ms.or(Some(self.now.monotonic_ms));
+        let began_ms = self.round.began_ms.unwrap_or(self.now.monotonic_ms);
+        self.pace.count(began_ms, &self.settings);
         self.head_certificate = Some(certificate);
         self.enter_height(head, next_sealers);
         true
@@ -144,7 +145,7 @@ impl Pbft {
             return;
         }
         self.discard_all_but(None);
-        self.pause_began_ms = Some(self.now.monotonic_ms);
+        self.pace.count(self.now.monotonic_ms, &self.settings);
         self.head_certificate = Some(Arc::new(certificate));
         self.enter_height(head, next_sealers);
     }

@@ -18,6 +18,7 @@ use super::{
     FAULT_MODEL, Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote,
     VoteCertificate, encode_message,
 };
+use crate::pace::Pace;
 use crate::{
     Consensus, ConsensusStatus, Domains, Head, Input, Now, Output, PersistId, Record, Refusal, Settings, Slot, Timer,
     To, Unverified,
@@ -44,9 +45,7 @@ pub struct Pbft {
     pub(super) halted: bool,
     pub(super) abstain_through: Option<u64>,
     pub(super) head: Head,
-    /// The monotonic time from which the minimum block interval counts: when the head was proposed, or committed if
-    /// this node saw no proposal. It is `None` before the first commit since the start.
-    pub(super) pause_began_ms: Option<u64>,
+    pub(super) pace: Pace,
     /// The certificate of the head, for peers that are behind.
     pub(super) head_certificate: Option<Arc<VoteCertificate>>,
     pub(super) sealers: SealerSet,
@@ -84,7 +83,7 @@ impl Pbft {
             halted: false,
             abstain_through: None,
             head: Head::default(),
-            pause_began_ms: None,
+            pace: Pace::default(),
             head_certificate: None,
             sealers: SealerSet::new(Vec::new()),
             round: Round::default(),
@@ -306,6 +305,7 @@ impl Pbft {
 
     /// Counts this node's own votes in the vote log records up to `id`, which have just become durable.
     fn on_persisted(&mut self, id: PersistId) {
+        self.round.unsent_proposal.take_if(|proposal| *proposal <= id);
         let later = self.unsaved.split_off(&PersistId(id.0.saturating_add(1)));
         for (_, unsaved) in std::mem::replace(&mut self.unsaved, later) {
             self.count_own(unsaved);

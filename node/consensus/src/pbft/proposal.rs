@@ -86,10 +86,7 @@ impl Pbft {
     /// Returns whether the leader may build now, because the minimum block interval has passed or the block would be
     /// full. Otherwise sets a timer for the end of the interval.
     fn pause_is_over(&mut self) -> bool {
-        let due = self
-            .pause_began_ms
-            .map_or(0, |at| at.saturating_add(self.settings.seal_pause_ms));
-        let left = due.saturating_sub(self.now.monotonic_ms);
+        let left = self.pace.wait_ms(self.now.monotonic_ms, &self.settings);
         if left == 0 || self.reasons.full() {
             return true;
         }
@@ -135,6 +132,7 @@ impl Pbft {
         // Without this record a restarted leader would build another block for the same view, which is equivocation.
         let id = self.persist(SignedRecord::Proposed(Box::new(proposal.clone())), None);
         self.round.logged.push(block);
+        self.round.unsent_proposal = Some(id);
         self.send_own(Phase::Propose, view, Message::Proposal(Box::new(proposal)), id);
         self.round.proposed = Some((view, block, by));
         self.accept(view, block);

@@ -42,6 +42,8 @@ pub(super) struct Round {
     /// The view, block hash and signature of the first proposal seen in the current view, kept to prove equivocation if
     /// the leader sends another.
     pub(super) proposed: Option<(u64, B256, SignedBy)>,
+    /// The record of this node's proposal, until it is durable and the proposal has been sent.
+    pub(super) unsent_proposal: Option<PersistId>,
     /// Whether a valid proposal was seen at this height.
     pub(super) proposal_seen: bool,
     /// Whether a round of this height timed out on this node.

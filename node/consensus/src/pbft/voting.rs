@@ -66,7 +66,8 @@ impl Pbft {
             return false;
         }
         if !self.round.has_signed(Phase::Prepare, view) {
-            return self.cast_prepare(view, block);
+            // Signing can take an HSM many milliseconds, in which the others can already execute the proposal.
+            return self.round.unsent_proposal.is_none() && self.cast_prepare(view, block);
         }
         // Two quorums share an honest sealer, which prepares once per view, so at most one block is prepared in a view.
         let prepared = self.round.prepares.count(view, block) >= self.quorum();

@@ -12,6 +12,7 @@ use althing_types::{NodeId, SealerSet};
 use super::record::{Acknowledged, Stored, Term};
 use super::{Body, FAULT_MODEL, Message};
 use crate::candidates::Candidates;
+use crate::pace::Pace;
 use crate::{
     Consensus, ConsensusStatus, Domains, FUTURE_HEIGHTS, Head, Input, Now, Output, PersistId, Refusal, Settings, Timer,
     To, WorkReason,
@@ -115,8 +116,7 @@ pub(super) struct Raft {
     pub(super) early: Vec<Message>,
     pub(super) connected: BTreeSet<NodeId>,
     pub(super) work: BTreeSet<WorkReason>,
-    /// The monotonic time at which the minimum block interval ends, and the next block may be built (ADR 0040).
-    pub(super) pause_end_ms: u64,
+    pub(super) pace: Pace,
     /// The monotonic time before which this node starts no election, after it has resigned because it could not lead
     /// properly.
     pub(super) aside_until_ms: u64,
@@ -149,7 +149,7 @@ impl Raft {
             early: Vec::new(),
             connected: BTreeSet::new(),
             work: BTreeSet::new(),
-            pause_end_ms: 0,
+            pace: Pace::default(),
             aside_until_ms: 0,
             deadlines: BTreeMap::new(),
             last_record: None,

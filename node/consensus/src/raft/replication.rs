@@ -40,7 +40,7 @@ impl Raft {
         if self.height.build != Build::Open || !self.has_work() {
             return false;
         }
-        let pause_ms = self.pause_end_ms.saturating_sub(self.now.monotonic_ms);
+        let pause_ms = self.pace.wait_ms(self.now.monotonic_ms, &self.settings);
         if pause_ms > 0 && !self.work.contains(&WorkReason::Full) {
             if !self.deadlines.contains_key(&Timer::Seal) {
                 self.set_timer(Timer::Seal, pause_ms);
@@ -60,8 +60,8 @@ impl Raft {
 
     /// Starts the minimum interval before the next block. It counts from when a block is begun, so that it overlaps
     /// with the round (ADR 0040).
-    const fn begin_pause(&mut self) {
-        self.pause_end_ms = self.now.monotonic_ms.saturating_add(self.settings.seal_pause_ms);
+    fn begin_pause(&mut self) {
+        self.pace.count(self.now.monotonic_ms, &self.settings);
     }
 
     pub(super) fn on_built(&mut self, slot: Slot, built: Option<BuiltBlock>) {
@@ -81,7 +81,7 @@ impl Raft {
                 self.out.push(Output::Discard(candidate.hash));
             }
             None if is_awaited => {
-                self.pause_end_ms = 0;
+                self.pace.refund(&self.settings);
                 self.height.build = match self.height.build {
                     Build::Outdated => Build::Open,
                     _ => Build::Ended,

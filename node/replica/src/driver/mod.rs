@@ -147,6 +147,7 @@ impl Driver {
     ) -> Self {
         let settings = Settings {
             seal_pause_ms: spec.config.min_block_generation_ms,
+            block_burst: spec.config.block_burst,
             steps: context.ledger.genesis().consensus.steps(),
             ..Settings::with_timeout_ms(context.active_config.config().timeout_ms)
         };

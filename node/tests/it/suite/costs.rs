@@ -98,7 +98,10 @@ fn estimate_names_the_setting_when_it_exceeds_the_work() {
 #[test]
 fn blocks_keep_their_pause_when_few_transactions_fill_each() {
     let folder = Folder::new();
-    folder.write("conf/group.1.ini", "[consensus]\nmin_block_generation_time=200\n");
+    folder.write(
+        "conf/group.1.ini",
+        "[consensus]\nmin_block_generation_time=200\nblock_burst=0\n",
+    );
     let running = start(&folder);
     let mut account = Account::new(&running, 1);
     set_value(&mut account, "tx_count_limit", "12");

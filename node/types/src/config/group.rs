@@ -8,9 +8,11 @@ use crate::NodeId;
 /// block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
-    /// The minimum time in milliseconds from one proposal to the next, unless the next block is full (`[consensus]
+    /// The minimum average time in milliseconds from one proposal to the next, unless the next block is full (`[consensus]
     /// min_block_generation_time`). The default is 100 (ADR 0040).
     pub min_block_generation_ms: u64,
+    /// How many blocks a quiet group may make without that wait (`[consensus] block_burst`). The default is 100.
+    pub block_burst: u64,
     /// The limits of the transaction pool (`[tx_pool]`).
     pub tx_pool: TxPoolConfig,
     /// The settings for block synchronisation (`[sync]`).
@@ -41,6 +43,7 @@ impl Default for GroupConfig {
     fn default() -> Self {
         Self {
             min_block_generation_ms: 100,
+            block_burst: 100,
             tx_pool: TxPoolConfig::default(),
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,

@@ -60,8 +60,10 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
 
 #[rustfmt::skip]
 fn consensus(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
-    s.value("min_block_generation_time", &mut c.min_block_generation_ms, number(0..=60_000), "The minimum time between two blocks, in \
+    s.value("min_block_generation_time", &mut c.min_block_generation_ms, number(0..=60_000), "The minimum average time between two blocks, in \
         milliseconds. A full block is proposed without waiting.")?;
+    s.value("block_burst", &mut c.block_burst, number(0..=200), "How many blocks a quiet group may make without waiting for \
+        `min_block_generation_time`. It earns one back for each such interval without a block.")?;
     s.ignored(&[
         "ttl", "enable_dynamic_block_size", "block_size_increase_ratio", "enable_ttl_optimization", "enable_prepare_with_txsHash",
         "broadcast_prepare_by_tree", "prepare_status_broadcast_percent", "max_request_missedTxs_waitTime",

@@ -79,7 +79,9 @@ fn own_votes_count_only_once_they_are_durable() {
         built: Some(built),
     });
     assert!(committed(&built).is_none());
-    let prepared = harness.persist(&built);
+    let proposed = harness.persist(&built);
+    assert!(committed(&proposed).is_none(), "the PREPARE is not on the disk");
+    let prepared = harness.persist(&proposed);
     assert!(committed(&prepared).is_none(), "the COMMIT is not on the disk");
     let done = harness.persist(&prepared);
     assert_eq!(

@@ -66,7 +66,8 @@ fn just_committed(round_ms: u64) -> (Harness, Vec<Output>) {
         slot: Slot { height: 1, view: 0 },
         built: Some(built),
     });
-    let prepared = harness.persist(&built);
+    let proposed = harness.persist(&built);
+    let prepared = harness.persist(&proposed);
     let done = harness.persist(&prepared);
     assert!(committed(&done).is_some());
     (harness, done)
@@ -127,7 +128,7 @@ fn a_block_built_for_a_round_that_is_over_is_discarded() {
 }
 
 #[test]
-fn proposal_and_leader_prepare_share_one_disk_sync() {
+fn leader_sends_its_proposal_before_it_signs_its_vote() {
     let mut harness = Harness::led_in(4, 0);
     harness.step(POOL);
     let built = Some(BuiltBlock {
@@ -138,12 +139,16 @@ fn proposal_and_leader_prepare_share_one_disk_sync() {
         slot: Slot { height: 1, view: 0 },
         built,
     });
-    assert_eq!(records(&out).len(), 2);
-    assert_eq!((proposals(&out).len(), votes(&out, Phase::Prepare).len()), (1, 1));
-    assert!(
-        sent(&out).iter().all(|(_, _, after)| after.is_some()),
-        "and neither leaves before"
-    );
+    assert_eq!((proposals(&out).len(), votes(&out, Phase::Prepare).len()), (1, 0));
+    let voted = harness.persist(&out);
+    assert_eq!(votes(&voted, Phase::Prepare).len(), 1);
+    for out in [out, voted] {
+        assert_eq!(records(&out).len(), 1);
+        assert!(
+            sent(&out).iter().all(|(_, _, after)| after.is_some()),
+            "only durable messages leave"
+        );
+    }
 }
 
 #[test]
