@@ -115,6 +115,13 @@ pub(crate) async fn execute(
         }
         Work::Trace(handler) => run(session, &session.context.traces, handler, params, writer, deadline).await,
         Work::Async(handler) => writer.require_room_for(handler(session, params, deadline).await),
+        Work::AsyncThenRead(first, second) => match first(session, params, deadline).await {
+            Ok(result) => {
+                let params = format!("[{result}]");
+                run(session, &session.context.reads, second, Some(&params), writer, deadline).await
+            }
+            Err(error) => Err(error),
+        },
         Work::Batched(handler) => {
             let answer = handler(session, &[params], &[name], deadline).await.pop();
             answer.unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the handler gave no answer")))

@@ -37,6 +37,8 @@ pub(crate) enum Work {
     Trace(Handler),
     /// Runs as a future on the async runtime.
     Async(AsyncHandler),
+    /// First runs like `Async`. Its result is then the only parameter of the second handler, which runs like `Read`.
+    AsyncThenRead(AsyncHandler, Handler),
     /// Handles all calls of the method in a batch at once, before any other call. The handler returns one result per
     /// call, in order.
     Batched(BatchHandler),

@@ -31,6 +31,8 @@ pub const UNAUTHORIZED: i32 = 4100;
 pub const PRUNED: i32 = 4444;
 /// The call reverted. The data is the revert data.
 pub const REVERTED: i32 = 3;
+/// The transaction is in the pool, but was not committed within the time that the client waits (EIP-7966).
+pub const NO_RECEIPT_YET: i32 = 4;
 
 /// FISCO's code for a group that the node does not have.
 pub const GROUP_MISSING: i32 = -40001;

@@ -33,7 +33,7 @@ pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
 
-use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Trace, Transport};
+use crate::work::Work::{self, AsyncThenRead, Batched, Compute, Now, Read, ReadAfter, Trace, Transport};
 
 /// The names and handlers of the Ethereum methods that concern the node rather than a group.
 pub(crate) static OF_NODE: &[(&str, Work)] = &[
@@ -73,6 +73,10 @@ pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("debug_getRawTransaction", Read(transaction::raw_by_hash)),
     ("eth_fillTransaction", Compute(fill::fill)),
     ("eth_sendRawTransaction", Batched(submit::send_raw)),
+    (
+        "eth_sendRawTransactionSync",
+        AsyncThenRead(submit::send_and_wait, transaction::receipt),
+    ),
     ("eth_getTransactionByHash", Read(transaction::by_hash)),
     ("eth_getTransactionByBlockHashAndIndex", Read(transaction::by_index)),
     ("eth_getTransactionByBlockNumberAndIndex", Read(transaction::by_index)),

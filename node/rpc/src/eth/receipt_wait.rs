@@ -49,9 +49,15 @@ impl ReceiptWaits {
     pub(super) async fn wait_until_committed(
         &self,
         group: &dyn GroupBackend,
-        mut hashes: Vec<B256>,
+        hashes: Vec<B256>,
         deadline: Instant,
     ) -> bool {
+        self.wait_until(group, hashes, deadline.min(Instant::now() + self.longest))
+            .await
+    }
+
+    /// Waits like [`Self::wait_until_committed`], for a client that has chosen the deadline itself.
+    pub(super) async fn wait_until(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
         // A transaction outside the pool is committed or unknown, so there is nothing to wait for.
         hashes.retain(|hash| group.pending_transaction(hash).is_some());
         if hashes.is_empty() {
@@ -61,7 +67,6 @@ impl ReceiptWaits {
             self.metrics.receipts_not_waited.inc_by(hashes.len() as u64);
             return false;
         };
-        let deadline = deadline.min(Instant::now() + self.longest);
         // Subscribe before the check, so that a commit in between is not missed.
         let mut commits = self.commits(group);
         let mut waited = false;

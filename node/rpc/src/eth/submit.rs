@@ -1,9 +1,10 @@
-//! The handler of `eth_sendRawTransaction`. All transactions of a JSON-RPC batch enter the pool in one call.
+//! The handlers of `eth_sendRawTransaction` and `eth_sendRawTransactionSync`.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use althing_types::Bytes;
-use althing_types::rpc_code::INTERNAL;
+use althing_types::rpc_code::{INTERNAL, NO_RECEIPT_YET};
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
@@ -12,6 +13,7 @@ use crate::blocking::submit_to_pool;
 use crate::error::RpcError;
 use crate::eth::ethers;
 use crate::session::{Answer, Call, Session, hash_answer};
+use crate::types::Quantity;
 use crate::work::Params;
 
 /// Handles all `eth_sendRawTransaction` calls of a batch at once, and returns a hash or an error for each. `methods`
@@ -36,6 +38,54 @@ pub(super) fn send_raw<'a>(
             .map(|raw| raw.and_then(|_| answers.next().unwrap_or_else(missing)))
             .collect()
     })
+}
+
+/// Handles `eth_sendRawTransactionSync` (EIP-7966) up to the commit, and returns the transaction's hash. The optional second
+/// parameter shortens the wait, in milliseconds.
+pub(super) fn send_and_wait<'a>(
+    session: &'a Arc<Session>,
+    params: Params<'a>,
+    deadline: Instant,
+) -> BoxFuture<'a, Answer> {
+    Box::pin(async move {
+        let raw = raw_transaction(session, params)?;
+        let wait_end = Instant::now() + longest_wait(session, params)?;
+        let group = session.group()?;
+        let submitted = submit_to_pool(
+            session,
+            "eth_sendRawTransactionSync",
+            Arc::clone(&group),
+            vec![raw],
+            deadline,
+        );
+        let answer = submitted.await?.pop();
+        let hash = answer.ok_or_else(|| RpcError::new(INTERNAL, "the pool gave no answer"))??;
+        let waits = &session.context.receipt_waits;
+        waits.wait_until(&*group, vec![hash], wait_end.min(deadline)).await;
+        if group.height_of_transaction(&hash)?.is_some() {
+            return hash_answer(&hash);
+        }
+        Err(group.dropped(&hash).map_or_else(
+            || RpcError {
+                data: Some(hash.to_string()),
+                ..RpcError::new(
+                    NO_RECEIPT_YET,
+                    "the transaction was accepted, but is not in a block yet; ask for its receipt with eth_getTransactionReceipt",
+                )
+            },
+            RpcError::dropped,
+        ))
+    })
+}
+
+/// Returns how long `eth_sendRawTransactionSync` waits. It leaves a third of the request's time for reading the receipt.
+fn longest_wait(session: &Session, params: Params<'_>) -> Result<Duration, RpcError> {
+    let call = Call::new(session, params, Cancel::default())?;
+    let asked: Option<Quantity> = call.arguments.optional(1, "timeout in milliseconds")?;
+    let asked = asked
+        .filter(|it| it.0 > 0)
+        .map_or(Duration::MAX, |it| Duration::from_millis(it.0));
+    Ok(asked.min(session.limits().request_timeout * 2 / 3))
 }
 
 fn raw_transaction(session: &Session, params: Params<'_>) -> Result<Bytes, RpcError> {

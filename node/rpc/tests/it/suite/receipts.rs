@@ -12,6 +12,7 @@ use super::websocket::Socket;
 
 const WAITING: &str = "althing_rpc_receipts_waiting";
 const RECEIPT: &str = "eth_getTransactionReceipt";
+const SEND_SYNC: &str = "eth_sendRawTransactionSync";
 
 /// A wait that only ends by what it waits for.
 fn long() -> Limits {
@@ -365,4 +366,31 @@ async fn a_cancelled_listener_ends_its_waits_with_the_ordinary_answer() {
     };
     let (receipt, ()) = tokio::join!(receipt(&server, hash), stop);
     assert_eq!(receipt, Value::Null);
+}
+
+#[tokio::test]
+async fn synchronous_submission_returns_the_receipt_after_longer_than_a_lookup_waits() {
+    let server = start(Limits {
+        receipt_wait: Duration::ZERO,
+        ..long()
+    })
+    .await;
+    let sent = dynamic_fee(7, Some(TOKEN));
+    let block = async {
+        server.until(WAITING, 1).await;
+        server.group.commit(vec![sent.clone()]);
+    };
+    let (answer, ()) = tokio::join!(soon(server.result(SEND_SYNC, json!([sent.transaction.raw()]))), block);
+    assert_eq!(answer, receipt(&server, sent.transaction.hash()).await);
+    assert_eq!(answer["status"], "0x1");
+}
+
+#[tokio::test]
+async fn synchronous_submission_names_its_transaction_when_the_time_is_up() {
+    let server = start(long()).await;
+    let sent = legacy(7).transaction;
+    assert_eq!(server.error(SEND_SYNC, json!([sent.raw(), "soon"])).await.0, -32602);
+    let (code, _, data) = soon(server.error(SEND_SYNC, json!([sent.raw(), 20]))).await;
+    assert_eq!((code, data), (4, json!(sent.hash())));
+    server.until(WAITING, 0).await;
 }
