@@ -1,11 +1,10 @@
 //! The effects of one executed transaction on the state, which a block either commits or drops as a whole.
 
 use alloy_primitives::map::B256Map;
+use althing_types::state::VALUE_ACCOUNTS;
 use althing_types::{Account, Address, B256, Bytes, U256};
 use revm::bytecode::Bytecode;
 use revm::state::EvmState;
-
-use crate::values::VALUE_ACCOUNTS;
 
 /// What one transaction has changed and loaded. Nothing of it is in the block's state until
 /// [`crate::state::StateCache::commit`] receives it.

@@ -109,5 +109,4 @@ pub use system::{
     governance_from_slots, link_end, recover_call, recovery_signers, system_addresses, system_functions,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
-pub use values::VALUE_ACCOUNTS;
 pub use versions::{PROTOCOL_VERSION_MAX, Revision, UnknownProtocolVersion, Unsupported, Versions};

@@ -5,7 +5,7 @@
 
 use alloy_primitives::U512;
 use alloy_primitives::map::{AddressMap, B256Map, B256Set, Entry, HashMap};
-use althing_types::state::EMPTY_CODE_HASH;
+use althing_types::state::{EMPTY_CODE_HASH, VALUE_ACCOUNTS};
 use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
 use revm::Database;
 use revm::bytecode::Bytecode;
@@ -13,7 +13,6 @@ use revm::database_interface::DBErrorMarker;
 use revm::state::{AccountInfo, EvmState};
 
 use crate::effects::Effects;
-use crate::values::VALUE_ACCOUNTS;
 
 /// A [`StateError`] as revm's database error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! The encoding of database keys. Heights are big-endian, so that keys sort in chain order.
 
-use althing_types::{Address, U256};
+use althing_types::{Address, B256, U256};
 
 /// The length of an encoded block height, in bytes.
 const HEIGHT: usize = 8;
@@ -84,6 +84,12 @@ pub(crate) fn slot(address: &Address, slot: &U256) -> [u8; SLOT_BYTES] {
     account.copy_from_slice(address.as_slice());
     index.copy_from_slice(&slot.to_be_bytes::<32>());
     key
+}
+
+/// Returns the key of a node in the storage trie of `owner`, or in the trie of accounts if there is no owner. Equal nodes
+/// of different tries have rows of their own, so that each can be deleted alone.
+pub(crate) fn trie_node(owner: Option<&Address>, hash: &B256) -> Vec<u8> {
+    [owner.map_or(&[][..], |owner| owner.as_slice()), hash.as_slice()].concat()
 }
 
 /// Splits a key made by [`slot`] into address and slot number. Returns `None` if it has the wrong length.

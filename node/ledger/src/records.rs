@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use alloy_primitives::logs_bloom;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::transaction::Transaction;
 use althing_types::{
-    Account, Address, B256, Block, Bloom, Bytes, HashFn, Header, NodeId, Receipt, SealerSet, Section, U256,
+    Account, Address, B256, Block, Bytes, HashFn, Header, Log, NodeId, Receipt, SealerSet, Section, U256,
 };
 
 use crate::LedgerError;
@@ -133,76 +134,74 @@ pub struct StoredReceipt {
     pub receipt: Receipt,
 }
 
+/// The stored fields of a receipt. Its Bloom filter is left out, because it follows from the logs.
 #[derive(RlpEncodable, RlpDecodable)]
-struct ReceiptRecord {
-    transaction_hash: B256,
-    first_log_index: u64,
-    bloom: Bytes,
-    /// The receipt with its Bloom filter zeroed, because `bloom` holds the filter in packed form.
-    receipt: Receipt,
+pub(crate) struct ReceiptRecord {
+    pub(crate) transaction_hash: B256,
+    pub(crate) first_log_index: u64,
+    transaction_type: u8,
+    status: u32,
+    gas_used: u64,
+    cumulative_gas_used: u64,
+    pub(crate) logs: Vec<Log>,
+    contract: Bytes,
+    output: Bytes,
+}
+
+impl ReceiptRecord {
+    /// Decodes a stored receipt. `height` and `index` are used in error messages.
+    pub(crate) fn read(height: u64, index: u32, bytes: &[u8]) -> Result<Self, LedgerError> {
+        decode(|| format!("receipt {index} of block {height}"), bytes)
+    }
 }
 
 impl StoredReceipt {
-    /// Encodes the receipt for storage. Most Bloom filters have about a dozen of 2,048 bits set, so the filter is
-    /// packed into a list of positions.
+    /// Encodes the receipt for storage.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let record = ReceiptRecord {
+        let receipt = &self.receipt;
+        alloy_rlp::encode(ReceiptRecord {
             transaction_hash: self.transaction_hash,
             first_log_index: self.first_log_index,
-            bloom: pack_bloom(&self.receipt.logs_bloom).into(),
-            receipt: Receipt {
-                logs_bloom: Bloom::ZERO,
-                ..self.receipt.clone()
-            },
-        };
-        alloy_rlp::encode(&record)
+            transaction_type: receipt.transaction_type,
+            status: receipt.status,
+            gas_used: receipt.gas_used,
+            cumulative_gas_used: receipt.cumulative_gas_used,
+            logs: receipt.logs.clone(),
+            contract: receipt.contract.clone(),
+            output: receipt.output.clone(),
+        })
     }
 
+    /// Decodes a stored receipt, and computes its Bloom filter.
     pub(crate) fn read(height: u64, index: u32, bytes: &[u8]) -> Result<Self, LedgerError> {
-        let what = || format!("receipt {index} of block {height}");
-        let mut record: ReceiptRecord = decode(what, bytes)?;
-        record.receipt.logs_bloom =
-            unpack_bloom(&record.bloom).ok_or_else(|| LedgerError::corrupt(what(), "its bloom has no valid form"))?;
-        let ReceiptRecord {
-            transaction_hash,
-            first_log_index,
-            receipt,
-            ..
-        } = record;
+        let record = ReceiptRecord::read(height, index, bytes)?;
         Ok(Self {
-            transaction_hash,
-            first_log_index,
-            receipt,
+            transaction_hash: record.transaction_hash,
+            first_log_index: record.first_log_index,
+            receipt: Receipt {
+                transaction_type: record.transaction_type,
+                status: record.status,
+                gas_used: record.gas_used,
+                cumulative_gas_used: record.cumulative_gas_used,
+                logs_bloom: logs_bloom(&record.logs),
+                logs: record.logs,
+                contract: record.contract,
+                output: record.output,
+            },
         })
     }
 }
 
-/// Encodes a Bloom filter as the positions of its set bits, two bytes each, or as its raw 256 bytes if the list would
-/// not be shorter.
-fn pack_bloom(bloom: &Bloom) -> Vec<u8> {
-    let mut packed = Vec::new();
-    for (position, byte) in bloom.iter().enumerate().filter(|(_, byte)| **byte != 0) {
-        for bit in (0..8).filter(|bit| byte & (1 << bit) != 0) {
-            packed.extend_from_slice(&((position * 8 + bit) as u16).to_be_bytes());
-        }
-        if packed.len() >= Bloom::len_bytes() {
-            return bloom.to_vec();
-        }
-    }
-    packed
+/// Encodes a trie node that the block at `height` creates. The height tells pruning whether an obsolete node has returned.
+pub(crate) fn encode_trie_node(height: u64, node: &[u8]) -> Vec<u8> {
+    [&height.to_be_bytes(), node].concat()
 }
 
-fn unpack_bloom(packed: &[u8]) -> Option<Bloom> {
-    if packed.len() == Bloom::len_bytes() {
-        return Some(Bloom::from_slice(packed));
-    }
-    let mut bloom = Bloom::ZERO;
-    let (positions, rest) = packed.as_chunks::<2>();
-    for position in positions {
-        let position = usize::from(u16::from_be_bytes(*position));
-        *bloom.0.get_mut(position / 8)? |= 1 << (position % 8);
-    }
-    rest.is_empty().then_some(bloom)
+/// Splits the result of [`encode_trie_node`] into the height and the node.
+pub(crate) fn decode_trie_node(row: &[u8]) -> Result<(u64, &[u8]), LedgerError> {
+    let parts = row.split_first_chunk();
+    let (height, node) = parts.ok_or_else(|| LedgerError::corrupt("trie node", format!("{} bytes", row.len())))?;
+    Ok((u64::from_be_bytes(*height), node))
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -296,19 +295,6 @@ pub(crate) fn decode_height(hash: &B256, bytes: &[u8]) -> Result<u64, LedgerErro
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_bloom_reads_back_sparse_or_dense() {
-        let mut sparse = Bloom::ZERO;
-        sparse.0[0] = 0x81;
-        sparse.0[255] = 1;
-        for bloom in [Bloom::ZERO, sparse, Bloom::repeat_byte(0xff), Bloom::repeat_byte(0x11)] {
-            assert_eq!(unpack_bloom(&pack_bloom(&bloom)), Some(bloom));
-        }
-        assert_eq!(pack_bloom(&sparse).len(), 6);
-        assert_eq!(unpack_bloom(&[0xff, 0xff]), None, "a position above 2047");
-        assert_eq!(unpack_bloom(&[1]), None);
-    }
 
     #[test]
     fn an_account_reads_back_and_no_bytes_are_no_account() {

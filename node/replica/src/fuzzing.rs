@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 use althing_consensus::pbft::PbftProtocol;
 use althing_consensus::{CertificateError, Consensus, Domains, Limits, MessageRefusal, Protocol, Settings, Unverified};
 use althing_crypto::{SigningKey, Suite};
-use althing_execution::{VALUE_ACCOUNTS, governance_from_slots};
+use althing_execution::governance_from_slots;
 use althing_ledger::storage::InMemory;
 use althing_ledger::{Ledger, Staging};
 use althing_replication::snapshot::{
@@ -76,7 +76,7 @@ fn chunks(origin: &Ledger, answer: &[u8]) -> Option<()> {
     let chunks: Vec<Bytes> = list(answer, CHUNKS_MAX).ok()?;
     let staging = Staging::new(origin.clone(), Arc::new(InMemory::new()), 1);
     staging.put_chunks(&chunks).ok()?;
-    staging.named_values(&VALUE_ACCOUNTS).for_each(drop);
+    staging.named_values().for_each(drop);
     let _ = governance_from_slots(|address, slot| Ok(staging.slot(address, slot)?));
     let _ = staging.build_trie(&InMemory::new(), &AtomicBool::new(false));
     Some(())

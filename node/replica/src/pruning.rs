@@ -269,7 +269,7 @@ impl PruneTask {
         } else if others.below < wanted.min(needed) {
             Some("the members that keep all blocks are behind".to_owned())
         } else {
-            (needed < wanted).then(|| format!("a joining node needs the blocks from {needed} on"))
+            (needed < wanted).then(|| format!("a joining node or a backup needs the blocks from {needed} on"))
         };
         let first = if is_troubled {
             0

@@ -43,7 +43,7 @@ pub(crate) fn read(suite: &dyn Suite, data: &[u8]) -> anyhow::Result<()> {
         Ok(())
     });
     let _ = series.chunks(*series.states().end(), &mut |_| Ok(()));
-    let _ = series.values(&mut |_, _| Ok(()));
+    let _ = series.values(&mut std::iter::empty(), &mut |_, _| Ok(()));
     Ok(())
 }
 

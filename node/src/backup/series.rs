@@ -183,7 +183,11 @@ impl Source for Series<'_> {
         self.visit(|it| it.chunks, visit)
     }
 
-    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+    fn values(
+        &self,
+        _needed: &mut dyn Iterator<Item = B256>,
+        visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>,
+    ) -> Result<(), JoinError> {
         self.visit(
             |it| it.values,
             |entry| match entry.first_chunk::<32>() {

@@ -317,8 +317,9 @@ impl Backup {
              that backup out of {}, or, if the target allows no deletion, choose a new prefix in spec.backup.target",
             self.archive.shown("index")
         );
-        // Keep pruning from deleting any block during the backup.
-        let _guard = self.ledger.protect_from_pruning(0);
+        // Keep pruning from deleting any block, or the snapshot's state, during the backup.
+        let _blocks = self.ledger.protect_from_pruning(0);
+        let _snapshot = self.ledger.protect_snapshot(self.ledger.newest_snapshot().unwrap_or(0));
         let head = self.ledger.head();
         let base = self.ledger.genesis().snapshots_at(&head.section).newest(head.height);
         ensure!(
@@ -495,8 +496,12 @@ impl Parts<'_> {
                 "the disk no longer has the certified state of block {height}"
             )));
         }
-        let values = self
-            .section(|parts| source.values(&mut |hash, value| parts.add(&[&hash[..], &value].concat().as_slice())))?;
+        let values = self.section(|parts| {
+            ledger.values_from(height).try_for_each(|entry| {
+                let (hash, value) = entry?;
+                parts.add(&[&hash[..], &value].concat().as_slice())
+            })
+        })?;
         self.index.snapshot = Some(SavedSnapshot {
             height,
             changes,

@@ -10,6 +10,13 @@ use crate::{Address, B256, Bytes, U256};
 /// SM3.
 pub const EMPTY_CODE_HASH: B256 = alloy_primitives::KECCAK256_EMPTY;
 
+/// The system accounts in which every storage slot holds the hash of a byte string: those of table rows and of messages between
+/// groups. Their slots tell snapshots and pruning which strings are in use (ADR 0064).
+pub const VALUE_ACCOUNTS: [Address; 2] = [
+    alloy_primitives::address!("0000000000000000000000000000000000001002"),
+    alloy_primitives::address!("0000000000000000000000000000000000001102"),
+];
+
 /// An account as the state holds it. System contracts keep their tables in the storage of their own account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Account {

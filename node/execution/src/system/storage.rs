@@ -1,6 +1,7 @@
 //! The storage of system contracts: metered for calls, unmetered for permission checks.
 
 use alloy_primitives::keccak256;
+use althing_types::state::VALUE_ACCOUNTS;
 use althing_types::{Address, Bytes, StateError, StateReader, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::InstructionResult;
@@ -9,7 +10,7 @@ use super::budget::{Budget, ContractError};
 use crate::footprint::settle;
 use crate::host::Host;
 use crate::prices::{DISK_READ_WORK, WordChange, hash_work};
-use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
+use crate::values::{READ_BYTE_GAS, VALUE_GAS, WRITTEN_BYTE_GAS};
 
 /// The additional gas for a transaction's first read of a slot. With `READ_GAS` it makes 2,100, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;

@@ -53,7 +53,7 @@ impl Ledger {
         let head = self.inner.head_after(&parent, &committed)?;
         let sealers_changed = head.next_sealers != parent.next_sealers;
         let mut batch = Batch::with_capacity(16 + committed.receipts.len() * 2 + committed.prepared.layer().size());
-        committed.prepared.layer().write(&mut batch);
+        committed.prepared.layer().write(self.storage(), &mut batch)?;
         batch.put(
             Column::Certificates,
             keys::height(head.height),

@@ -6,7 +6,7 @@ use althing_types::{Part, json_size};
 use super::log_index::{IndexSearch, Step};
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
-use crate::records::StoredReceipt;
+use crate::records::ReceiptRecord;
 use crate::storage::Column;
 use crate::{LedgerError, keys};
 
@@ -79,8 +79,8 @@ impl Inner {
             let bytes = bytes.during("read a receipt")?;
             let bytes = bytes.ok_or_else(|| missing(format!("receipt {index}")))?;
             *work += 1 + bytes.len() as u64 / 1024;
-            let stored = StoredReceipt::read(height, index, &bytes)?;
-            let numbered = (stored.first_log_index..).zip(stored.receipt.logs);
+            let stored = ReceiptRecord::read(height, index, &bytes)?;
+            let numbered = (stored.first_log_index..).zip(stored.logs);
             for (log_index, log) in numbered.filter(|(_, log)| filter.matches(log)) {
                 let entry = LogEntry {
                     log,

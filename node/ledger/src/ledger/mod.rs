@@ -4,7 +4,7 @@
 //! - `tip`, `net_changes`, `commit`: compute a block's state root, then store the block.
 //! - `read`, `recent`, `state_at`, `proof`: read blocks, states and Merkle proofs.
 //! - `logs`, `log_index`, `topic_salt`, `account_index`: search logs and transactions.
-//! - `oldest`, `prune`: track and delete old data.
+//! - `oldest`, `needed`, `prune`: track and delete old data.
 //! - `snapshot`: export a state, or build a ledger from one.
 
 mod account_index;
@@ -12,6 +12,7 @@ mod commit;
 mod genesis_block;
 mod log_index;
 mod logs;
+mod needed;
 mod net_changes;
 mod oldest;
 mod open;
@@ -37,7 +38,9 @@ use crate::storage::Storage;
 use recent::RecentBlocks;
 
 pub use commit::BlockCommit;
-pub use oldest::{PruningGuard, put_oldest, read_oldest};
+pub(crate) use needed::Guards;
+pub use needed::PruningGuard;
+pub use oldest::{put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
 pub use prune::Sweep;
 pub use read::StoredBlock;
@@ -106,8 +109,9 @@ pub(crate) struct Inner {
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
     oldest: RwLock<althing_types::Oldest>,
-    /// The heights that a `PruningGuard` protects from pruning. This lock is also held while `oldest` is updated.
-    guards: Mutex<Vec<std::sync::Weak<u64>>>,
+    /// Held while `oldest` is changed and written.
+    changing_oldest: Mutex<()>,
+    guards: Arc<Guards>,
     indexes_accounts: AtomicBool,
     /// The error of a failed block write, which prevents further commits. The lock also serialises commits.
     write_failure: Mutex<Option<String>>,

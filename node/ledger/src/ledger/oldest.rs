@@ -1,11 +1,8 @@
-//! Records the heights from which the ledger has all headers, bodies, receipts and states, and lets readers hold back
-//! pruning.
+//! Records the heights from which the ledger has all headers, bodies, receipts and states.
 //!
 //! Invariant: every row at or above the recorded heights exists. The heights are raised before rows are deleted, and
 //! lowered after rows are written. A reader that misses a row therefore checks them afterwards, to distinguish pruning
 //! from corruption. Older rows may still exist and can be read normally.
-
-use std::sync::{Arc, Weak};
 
 use althing_types::{Oldest, Part};
 
@@ -13,18 +10,6 @@ use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys, records};
-
-/// A guard against pruning. Until all its clones are dropped, the ledger keeps the blocks from its height on, and the
-/// state before them.
-#[derive(Clone, Debug)]
-pub struct PruningGuard(Arc<u64>);
-
-impl PruningGuard {
-    /// Returns the height of the first block that is protected from pruning.
-    pub fn height(&self) -> u64 {
-        *self.0
-    }
-}
 
 /// Reads the heights below which a storage lacks data. They are all 0 if none are recorded, which means that the
 /// history is complete.
@@ -51,16 +36,6 @@ impl Ledger {
     pub fn oldest_sealed(&self, part: Part) -> u64 {
         self.oldest().of(part).max(self.genesis().first_sealed())
     }
-
-    /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
-    /// pruned, so check [`Ledger::oldest`] afterwards.
-    pub fn protect_from_pruning(&self, height: u64) -> PruningGuard {
-        let guard = Arc::new(height);
-        let mut guards = self.inner.guards.lock();
-        guards.retain(|other| other.strong_count() > 0);
-        guards.push(Arc::downgrade(&guard));
-        PruningGuard(guard)
-    }
 }
 
 impl Inner {
@@ -79,16 +54,14 @@ impl Inner {
     }
 
     /// Updates the oldest available heights with `change`, writes them atomically with `batch`, and returns them.
-    /// `change` also receives the lowest height that a `PruningGuard` protects, or `u64::MAX` if there is none.
     pub(crate) fn write_oldest(
         &self,
         mut batch: Batch,
-        change: impl FnOnce(&mut Oldest, u64),
+        change: impl FnOnce(&mut Oldest),
     ) -> Result<Oldest, LedgerError> {
-        let guards = self.guards.lock();
-        let protected = guards.iter().filter_map(Weak::upgrade).map(|height| *height).min();
+        let _changing = self.changing_oldest.lock();
         let mut oldest = self.oldest();
-        change(&mut oldest, protected.unwrap_or(u64::MAX));
+        change(&mut oldest);
         if oldest != self.oldest() || !batch.is_empty() {
             put_oldest(&mut batch, oldest);
             self.storage.write(batch).during("write the oldest heights")?;

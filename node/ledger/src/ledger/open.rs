@@ -379,7 +379,8 @@ impl Inner {
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
             oldest: RwLock::default(),
-            guards: Mutex::default(),
+            guards: Arc::default(),
+            changing_oldest: Mutex::default(),
             indexes_accounts: false.into(),
             write_failure: Mutex::new(None),
             storage,
@@ -419,7 +420,7 @@ impl Inner {
         batch.put(Column::Meta, keys::IDENTITY, alloy_rlp::encode(identity));
         batch.put(Column::Meta, keys::GENESIS, canonical_document(&inner.genesis));
         inner.salt.write(&mut batch);
-        layer.write(&mut batch);
+        layer.write(&*inner.storage, &mut batch)?;
         let recent = write_block(&mut batch, &inner.salt, Arc::new(block), &head, Vec::new(), Vec::new());
         write_head(&mut batch, &head, true);
         inner.storage.write(batch).during("write block 0")?;

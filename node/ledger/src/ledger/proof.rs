@@ -2,7 +2,7 @@
 
 use althing_types::genesis::StateKind;
 use althing_types::query::{AccountProof, SlotProof};
-use althing_types::{Address, U256};
+use althing_types::{Address, Part, U256};
 
 use super::Ledger;
 use crate::state::{LayeredNodes, decode_leaf};
@@ -20,15 +20,18 @@ impl Ledger {
         if self.inner.genesis.state != StateKind::Mpt {
             return Err(LedgerError::NoTrie);
         }
-        self.inner.require(althing_types::Part::State, height)?;
+        self.inner.require(Part::State, height)?;
+        // Pruning may delete a node meanwhile, which is no corruption.
+        self.read_proof(address, slots, height)
+            .or_else(|error| self.inner.require(Part::State, height).and(Err(error)))
+    }
+
+    fn read_proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, LedgerError> {
         let head = self.head().height;
         let header = self
             .header(height)?
             .ok_or(LedgerError::Future { found: height, head })?;
-        let source = LayeredNodes {
-            storage: self.inner.storage.as_ref(),
-            unwritten: None,
-        };
+        let source = LayeredNodes::committed(self.storage());
         let hash = self.inner.hash;
         let key = hash(address.as_slice());
         let state_root = header.header.state_root;
@@ -38,6 +41,7 @@ impl Ledger {
             .map(|leaf| decode_leaf(address, &leaf))
             .transpose()?
             .unwrap_or_default();
+        let source = source.of(Some(*address));
         let prove_slot = |slot: &U256| {
             let key = hash(&slot.to_be_bytes::<32>());
             let proof = prove(account.storage_root, &source, &key)?;

@@ -1,4 +1,4 @@
-//! Prunes old block bodies, receipts and state history (ADR 0094).
+//! Prunes old block bodies, receipts and states (ADR 0094).
 //!
 //! 1. `prune_below` raises the recorded oldest heights with one small write.
 //! 2. A `Sweep` deletes the rows below those heights, page by page.
@@ -6,22 +6,33 @@
 //!
 //! A sweep does not store its progress. After a crash, the next sweep finds the remaining rows.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
 use althing_types::Oldest;
 
 use super::Ledger;
+use super::needed::{Guards, Needed, PruningGuard};
 use crate::error::StorageResultExt;
+use crate::state::obsolete;
 use crate::storage::{Batch, Column};
 use crate::store::height_of;
 use crate::{LedgerError, keys};
 
 /// The columns to prune, in order. Indexes come first, so that they do not keep pointing at deleted rows.
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 8] = [
     Column::Transactions,
     Column::Meta,
     Column::Receipts,
     Column::Bodies,
     Column::History,
+    Column::Code,
+    Column::Trie,
+    Column::Obsolete,
 ];
+/// The number of [`COLUMNS`] whose rows name their height. The others are scanned only to return the space of obsolete rows.
+const COLUMNS_WITH_HEIGHTS: usize = 5;
 /// The maximum number of rows that one pruning step examines. Commits wait while a step's deletions are written.
 const PAGE_ROWS: usize = 4_096;
 const PAGE_BYTES: usize = 8 << 20;
@@ -34,6 +45,10 @@ const RECLAIM_BYTES: usize = 128 << 20;
 pub struct Sweep {
     ledger: Ledger,
     oldest: Oldest,
+    /// The blocks whose obsolete code, table rows and trie nodes remain to be deleted.
+    obsolete: Range<u64>,
+    /// The columns in which such rows were deleted.
+    thinned: BTreeSet<Column>,
     /// The column that is being pruned, as an index into [`COLUMNS`].
     column: usize,
     /// The key at which the next page begins.
@@ -50,11 +65,40 @@ struct Stretch {
 }
 
 impl Ledger {
-    /// Returns the lowest height that pruning must keep: the oldest block that a joining node needs along with the
-    /// newest certified state snapshot (`Genesis::first_needed_with`), or the first sealed block if there is no such
-    /// snapshot. This node needs no earlier block either, even to hash its state.
+    /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
+    /// pruned, so check [`Ledger::oldest`] afterwards.
+    pub fn protect_from_pruning(&self, height: u64) -> PruningGuard {
+        self.inner.guards.add(Needed {
+            snapshot: u64::MAX,
+            block: height,
+        })
+    }
+
+    /// Keeps the snapshot at `height` readable, with the blocks that come with it and all later ones, until the returned guard
+    /// is dropped. Only the newest snapshot is certain to be complete at the time of the call.
+    pub fn protect_snapshot(&self, height: u64) -> PruningGuard {
+        self.inner.guards.add(Needed {
+            snapshot: height,
+            block: u64::MAX,
+        })
+    }
+
+    /// Returns the lowest height that pruning must keep, for a joining node or a [`PruningGuard`]. This node needs no earlier
+    /// block either, even to hash its state.
     pub fn first_needed(&self) -> u64 {
-        self.genesis().first_needed_with(self.newest_snapshot().unwrap_or(0))
+        self.with_first_needed(|first| first)
+    }
+
+    /// Passes [`Self::first_needed`] to `act`. No guard is added until `act` returns.
+    fn with_first_needed<T>(&self, act: impl FnOnce(u64) -> T) -> T {
+        let head = self.head();
+        let snapshots = self.genesis().snapshots_at(&head.section);
+        let act = |needed: Needed| act(needed.first_block(self.genesis()));
+        self.inner.guards.with_needed(snapshots, head.height, act)
+    }
+
+    pub(crate) fn guards(&self) -> Arc<Guards> {
+        Arc::clone(&self.inner.guards)
     }
 
     /// Returns the height of the first block whose time is at least `unix_ms`, or the head's height if there is none.
@@ -77,24 +121,28 @@ impl Ledger {
     ///
     /// Must not be used on a ledger in an external database.
     pub fn prune_below(&self, height: u64) -> Result<Oldest, LedgerError> {
-        let height = height.min(self.first_needed());
-        self.inner.write_oldest(Batch::default(), |oldest, held| {
-            let first = height.min(held);
-            if first > self.genesis().first_sealed() {
-                oldest.body = oldest.body.max(first);
-                oldest.receipt = oldest.receipt.max(first);
-                // A trace of the first block begins with the state before it.
-                oldest.state = oldest.state.max(first - 1);
-            }
+        self.with_first_needed(|needed| {
+            let first = height.min(needed);
+            self.inner.write_oldest(Batch::default(), |oldest| {
+                if first > self.genesis().first_sealed() {
+                    oldest.body = oldest.body.max(first);
+                    oldest.receipt = oldest.receipt.max(first);
+                    // A trace of the first block begins with the state before it.
+                    oldest.state = oldest.state.max(first - 1);
+                }
+            })
         })
     }
 
     /// Starts a pass that deletes the rows of pruned blocks. The caller must not add older blocks to the ledger until
     /// it has finished.
     pub fn sweep(&self) -> Sweep {
+        let oldest = self.oldest();
         Sweep {
             ledger: self.clone(),
-            oldest: self.oldest(),
+            oldest,
+            obsolete: 0..oldest.state + 1,
+            thinned: BTreeSet::new(),
             column: 0,
             next: Vec::new(),
             stretch: Stretch::default(),
@@ -105,9 +153,18 @@ impl Ledger {
 impl Sweep {
     /// Deletes the next page of pruned rows, and returns whether more steps are needed.
     pub fn step(&mut self) -> Result<bool, LedgerError> {
+        if !self.obsolete.is_empty() {
+            self.delete_obsolete()?;
+            return Ok(true);
+        }
         let Some(&column) = COLUMNS.get(self.column) else {
             return Ok(false);
         };
+        let is_thinned = self.thinned.contains(&column);
+        if self.column >= COLUMNS_WITH_HEIGHTS && !is_thinned {
+            self.column += 1;
+            return Ok(self.column < COLUMNS.len());
+        }
         let (batch, is_finished) = self.read_page(column)?;
         let storage = &self.ledger.inner.storage;
         if !batch.is_empty() {
@@ -116,7 +173,11 @@ impl Sweep {
         }
         if is_finished || self.stretch.bytes >= RECLAIM_BYTES {
             let stretch = std::mem::take(&mut self.stretch);
-            if stretch.has_deleted {
+            if is_finished && is_thinned {
+                // Deleted rows may lie beyond the last one that is left.
+                self.next = vec![0xff; keys::SLOT_BYTES];
+            }
+            if stretch.has_deleted || is_thinned {
                 let reclaimed = storage.reclaim(column, &stretch.from, &self.next);
                 reclaimed.during("return the space of pruned rows")?;
             }
@@ -128,6 +189,18 @@ impl Sweep {
             self.stretch = Stretch::default();
         }
         Ok(self.column < COLUMNS.len())
+    }
+
+    /// Deletes the next contract code, table rows and trie nodes that only pruned states have.
+    fn delete_obsolete(&mut self) -> Result<(), LedgerError> {
+        let inner = &self.ledger.inner;
+        let _no_commits = inner.write_failure.lock();
+        let batch = obsolete::next_deletions(&*inner.storage, &mut self.obsolete)?;
+        if batch.is_empty() {
+            return Ok(());
+        }
+        self.thinned.extend(batch.operations().iter().map(|it| it.column));
+        inner.storage.write(batch).during("delete pruned rows")
     }
 
     /// Scans the next page of `column`. Returns the deletions for it, and whether the column is finished.

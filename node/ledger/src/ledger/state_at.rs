@@ -130,11 +130,15 @@ impl StateAt {
         if let Some(code) = added.or_else(|| self.inner.cache.code(code_hash)) {
             return Ok(code);
         }
-        let stored = self
-            .engine()
-            .get(Column::Code, code_hash.as_slice())
-            .during("read code")?;
-        let code = stored.ok_or(LedgerError::MissingCode(*code_hash))?;
+        let mut stored = self.engine().get_local(Column::Code, code_hash.as_slice());
+        // An old state's code may be pruned, or be only in an external database.
+        if matches!(stored, Ok(None)) && self.height < self.inner.writing_height.load(Ordering::SeqCst) {
+            self.inner.require(Part::State, self.height)?;
+            stored = self.engine().get(Column::Code, code_hash.as_slice());
+        }
+        let code = stored
+            .during("read code")?
+            .ok_or(LedgerError::MissingCode(*code_hash))?;
         let code = Bytes::from(code);
         self.inner.cache.insert_code(*code_hash, &code);
         Ok(code)

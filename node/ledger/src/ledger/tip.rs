@@ -140,9 +140,8 @@ impl Inner {
     ) -> Result<(), LedgerError> {
         match self.genesis.state {
             StateKind::Mpt => {
-                let storage = self.storage.as_ref();
-                let source = LayeredNodes { storage, unwritten };
-                (layer.state_root, layer.nodes) = trie_root(layer, &source, self.hash)?;
+                let source = LayeredNodes::latest(&*self.storage, unwritten);
+                (layer.state_root, layer.nodes) = trie_root(layer, source, self.hash)?;
             }
             StateKind::Storage => {
                 let full = layer.snapshot.map(|commitment| commitment.state);

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use althing_types::state::{EMPTY_CODE_HASH, VALUE_ACCOUNTS};
 use althing_types::{Account, Address, B256, Bytes, SnapshotCommitment, U256};
 
+use super::obsolete;
 use crate::error::StorageResultExt;
-use crate::storage::{Column, Storage};
-use crate::trie::{NodeSource, Nodes};
+use crate::storage::{Batch, Column, Storage};
+use crate::trie::{NodeSource, Sealed};
 use crate::{LedgerError, keys, records};
 
 /// An account before and after a block. `None` means that the account does not exist.
@@ -36,7 +38,25 @@ pub(crate) struct Layer {
     pub(crate) accounts: Vec<AccountChange>,
     pub(crate) slots: Vec<SlotChange>,
     pub(crate) code: BTreeMap<B256, Bytes>,
-    pub(crate) nodes: Nodes,
+    pub(crate) nodes: TrieChanges,
+}
+
+/// The nodes that a block creates and replaces in all tries, by their keys in [`Column::Trie`].
+#[derive(Debug, Default)]
+pub(crate) struct TrieChanges {
+    pub(crate) created: BTreeMap<Vec<u8>, Vec<u8>>,
+    pub(crate) replaced: Vec<Vec<u8>>,
+}
+
+impl TrieChanges {
+    /// Adds the changes of the storage trie of `owner`, or of the trie of accounts, and returns its root.
+    pub(super) fn add(&mut self, owner: Option<&Address>, trie: Sealed) -> B256 {
+        let key = |hash: &B256| keys::trie_node(owner, hash);
+        let created = trie.created.into_iter();
+        self.created.extend(created.map(|(hash, node)| (key(&hash), node)));
+        self.replaced.extend(trie.replaced.iter().map(key));
+        trie.root
+    }
 }
 
 impl Layer {
@@ -60,12 +80,12 @@ impl Layer {
 
     /// Returns the number of database writes needed to commit these changes.
     pub(crate) fn size(&self) -> usize {
-        2 * (self.accounts.len() + self.slots.len()) + self.code.len() + self.nodes.len()
+        2 * (self.accounts.len() + self.slots.len()) + self.code.len() + self.nodes.created.len()
     }
 
     /// Adds a block's state changes to its write batch. The values that they replace go into the history, from which
-    /// earlier states are read.
-    pub(crate) fn write(&self, batch: &mut crate::storage::Batch) {
+    /// earlier states are read. `storage` must hold the parent's state.
+    pub(crate) fn write(&self, storage: &dyn Storage, batch: &mut Batch) -> Result<(), LedgerError> {
         for change in &self.accounts {
             let key = change.address.as_slice();
             let old = change.old.as_ref().map(records::encode_account).unwrap_or_default();
@@ -91,27 +111,82 @@ impl Layer {
         for (hash, code) in &self.code {
             batch.put(Column::Code, hash.as_slice(), code.to_vec());
         }
-        for (hash, node) in &self.nodes {
-            batch.put(Column::Trie, hash.as_slice(), node.as_slice());
+        for (key, node) in &self.nodes.created {
+            batch.put(Column::Trie, key.clone(), records::encode_trie_node(self.height, node));
         }
+        let released = obsolete::count_references(storage, self.height, self.reference_changes(), batch)?;
+        obsolete::record(self.height, &released, &self.nodes.replaced, batch);
+        Ok(())
+    }
+
+    /// Returns by how much this block changes the number of references to each contract code and byte value.
+    fn reference_changes(&self) -> BTreeMap<B256, i64> {
+        // Code that is stored without a reference is obsolete at once.
+        let mut changes: BTreeMap<B256, i64> = self.code.keys().map(|hash| (*hash, 0)).collect();
+        let code = |account: Option<Account>| account.map(|it| it.code_hash);
+        let value = |word: U256| (!word.is_zero()).then(|| B256::from(word));
+        let of_accounts = self.accounts.iter().map(|it| (code(it.old), code(it.new)));
+        let of_slots = self.slots.iter().filter(|it| VALUE_ACCOUNTS.contains(&it.address));
+        let of_slots = of_slots.map(|it| (value(it.old), value(it.new)));
+        for (old, new) in of_accounts.chain(of_slots).filter(|(old, new)| old != new) {
+            for (hash, change) in [(old, -1), (new, 1)] {
+                if let Some(hash) = hash.filter(|hash| *hash != EMPTY_CODE_HASH) {
+                    *changes.entry(hash).or_default() += change;
+                }
+            }
+        }
+        changes
     }
 }
 
-/// A source of trie nodes that looks in an unwritten block first, and then in the database.
+/// A source of one trie's nodes that looks in an unwritten block first, and then in the database.
+#[derive(Clone, Copy)]
 pub(crate) struct LayeredNodes<'a> {
-    pub(crate) storage: &'a dyn Storage,
-    pub(crate) unwritten: Option<&'a Layer>,
+    storage: &'a dyn Storage,
+    unwritten: Option<&'a Layer>,
+    /// Whether the state may be so old that only an external database has its nodes.
+    is_old: bool,
+    owner: Option<Address>,
+}
+
+impl<'a> LayeredNodes<'a> {
+    /// Returns the source for the trie of accounts in the latest state. It never reads an external database.
+    pub(crate) const fn latest(storage: &'a dyn Storage, unwritten: Option<&'a Layer>) -> Self {
+        Self {
+            storage,
+            unwritten,
+            is_old: false,
+            owner: None,
+        }
+    }
+
+    /// Returns the source for the trie of accounts in any committed state.
+    pub(crate) const fn committed(storage: &'a dyn Storage) -> Self {
+        Self {
+            is_old: true,
+            ..Self::latest(storage, None)
+        }
+    }
+
+    /// Returns the source for the storage trie of `owner` in the same state, or for the trie of accounts.
+    pub(crate) const fn of(self, owner: Option<Address>) -> Self {
+        Self { owner, ..self }
+    }
 }
 
 impl NodeSource for LayeredNodes<'_> {
     fn node(&self, hash: &B256) -> Result<Vec<u8>, LedgerError> {
-        if let Some(node) = self.unwritten.and_then(|layer| layer.nodes.get(hash)) {
+        let key = keys::trie_node(self.owner.as_ref(), hash);
+        if let Some(node) = self.unwritten.and_then(|layer| layer.nodes.created.get(&key)) {
             return Ok(node.clone());
         }
-        let node = self
-            .storage
-            .get(Column::Trie, hash.as_slice())
-            .during("read a trie node")?;
-        node.ok_or_else(|| LedgerError::missing_node(hash))
+        let row = if self.is_old {
+            self.storage.get(Column::Trie, &key)
+        } else {
+            self.storage.get_local(Column::Trie, &key)
+        };
+        let row = row.during("read a trie node")?;
+        let row = row.ok_or_else(|| LedgerError::missing_node(hash))?;
+        Ok(records::decode_trie_node(&row)?.1.to_vec())
     }
 }

@@ -15,10 +15,11 @@ mod full;
 mod hasher;
 mod layer;
 mod mpt;
+pub(crate) mod obsolete;
 
 pub(crate) use cache::StateCache;
 pub(crate) use digest::state_digest;
 pub(crate) use full::{chunk_entries, each_chunk, read_chunk};
 pub(crate) use hasher::StateHasher;
-pub(crate) use layer::{AccountChange, Layer, LayeredNodes, SlotChange};
+pub(crate) use layer::{AccountChange, Layer, LayeredNodes, SlotChange, TrieChanges};
 pub(crate) use mpt::{decode_leaf, trie_root};

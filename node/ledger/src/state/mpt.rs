@@ -3,15 +3,19 @@
 use alloy_trie::{EMPTY_ROOT_HASH, TrieAccount};
 use althing_types::{Account, Address, B256, HashFn};
 
-use super::Layer;
 use super::layer::SlotChange;
-use crate::trie::{NodeSource, Nodes, Trie};
+use super::{Layer, LayeredNodes, TrieChanges};
+use crate::trie::Trie;
 use crate::{LedgerError, records};
 
-/// Applies a block's changes to its parent's state trie. Returns the new root and the trie nodes to store.
-pub(crate) fn trie_root(layer: &Layer, source: &dyn NodeSource, hash: HashFn) -> Result<(B256, Nodes), LedgerError> {
-    let mut nodes = Nodes::new();
-    let mut trie = Trie::at(layer.parent_root, source, hash);
+/// Applies a block's changes to its parent's state trie. Returns the new root and the changes of the nodes.
+pub(crate) fn trie_root(
+    layer: &Layer,
+    source: LayeredNodes<'_>,
+    hash: HashFn,
+) -> Result<(B256, TrieChanges), LedgerError> {
+    let mut nodes = TrieChanges::default();
+    let mut trie = Trie::at(layer.parent_root, &source, hash);
     let mut slots = layer.slots.chunk_by(|a, b| a.address == b.address).peekable();
     let mut accounts = layer.accounts.iter().peekable();
     // Merge the two sorted lists. An address may occur in either or both.
@@ -29,16 +33,18 @@ pub(crate) fn trie_root(layer: &Layer, source: &dyn NodeSource, hash: HashFn) ->
             .map(|change| change.new);
         let slots = slots.next_if(|changes| changes.first().is_some_and(|change| change.address == address));
         let key = hash(address.as_slice());
-        if account == Some(None) {
-            trie.remove(&key)?;
-            continue;
-        }
         let old = trie.get(&key)?.map(|leaf| decode_leaf(&address, &leaf)).transpose()?;
         let mut leaf = with_account(&address, old, account.flatten())?;
-        leaf.storage_root = storage_root(leaf.storage_root, slots.unwrap_or_default(), source, hash, &mut nodes)?;
-        trie.insert(&key, alloy_rlp::encode(leaf))?;
+        // The slots of a deleted account are cleared too, so that the nodes of its trie count as replaced.
+        let slots = slots.unwrap_or_default();
+        leaf.storage_root = storage_root(&address, leaf.storage_root, slots, source, hash, &mut nodes)?;
+        if account == Some(None) {
+            trie.remove(&key)?;
+        } else {
+            trie.insert(&key, alloy_rlp::encode(leaf))?;
+        }
     }
-    Ok((trie.seal(&mut nodes), nodes))
+    Ok((nodes.add(None, trie.seal()), nodes))
 }
 
 /// Decodes an account's leaf of the state trie.
@@ -61,13 +67,15 @@ fn with_account(address: &Address, old: Option<TrieAccount>, new: Option<Account
 }
 
 fn storage_root(
+    owner: &Address,
     root: B256,
     changes: &[SlotChange],
-    source: &dyn NodeSource,
+    source: LayeredNodes<'_>,
     hash: HashFn,
-    nodes: &mut Nodes,
+    nodes: &mut TrieChanges,
 ) -> Result<B256, LedgerError> {
-    let mut trie = Trie::at(root, source, hash);
+    let source = source.of(Some(*owner));
+    let mut trie = Trie::at(root, &source, hash);
     for change in changes {
         let key = hash(&change.slot.to_be_bytes::<32>());
         if change.new.is_zero() {
@@ -76,5 +84,5 @@ fn storage_root(
             trie.insert(&key, alloy_rlp::encode(change.new))?;
         }
     }
-    Ok(trie.seal(nodes))
+    Ok(nodes.add(Some(owner), trie.seal()))
 }

@@ -25,17 +25,22 @@ pub enum Column {
     Code,
     /// Maps an account or slot and a height to the value that the block at that height replaced.
     History,
-    /// Maps a hash to a trie node. Used only by groups with `state: MPT`.
+    /// Maps a trie node's owner and hash to the height of the block that last created it, and the node. Used only by
+    /// groups with `state: MPT`.
     Trie,
     /// Maps a height to the block's net changes. Used only by groups with an external database.
     Changes,
     /// Holds the records of the consensus vote log. Used only in an external database.
     Votes,
+    /// Maps a key of [`Self::Code`] to the number of accounts and slots that refer to it. Used only on a local disk.
+    References,
+    /// Maps a height to the keys of [`Self::Code`] and [`Self::Trie`] that the block made obsolete. Used only on a local disk.
+    Obsolete,
 }
 
 impl Column {
     /// All columns.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 16] = [
         Self::Meta,
         Self::Headers,
         Self::Bodies,
@@ -50,7 +55,19 @@ impl Column {
         Self::Trie,
         Self::Changes,
         Self::Votes,
+        Self::References,
+        Self::Obsolete,
     ];
+
+    /// Returns the columns that an external database has.
+    pub fn stored() -> impl Iterator<Item = Self> + Clone {
+        Self::ALL.into_iter().filter(|column| !column.is_local())
+    }
+
+    /// Returns whether the column only serves pruning, so that an external database lacks it.
+    pub const fn is_local(self) -> bool {
+        matches!(self, Self::References | Self::Obsolete)
+    }
 
     /// Returns the column's name in an external database. The names are part of the storage format.
     pub const fn name(self) -> &'static str {
@@ -69,6 +86,8 @@ impl Column {
             Self::Trie => "trie",
             Self::Changes => "changes",
             Self::Votes => "votes",
+            Self::References => "references",
+            Self::Obsolete => "obsolete",
         }
     }
 
@@ -80,7 +99,9 @@ impl Column {
             Self::Accounts => (Family::State, b'a'),
             Self::Slots => (Family::State, b's'),
             Self::Code => (Family::State, b'c'),
+            Self::References => (Family::State, b'r'),
             Self::Changes => (Family::Meta, b'd'),
+            Self::Obsolete => (Family::Meta, b'o'),
             Self::Votes => (Family::Meta, b'v'),
             Self::Transactions => (Family::Hashes, b't'),
             Self::BlockHashes => (Family::Hashes, b'b'),

@@ -131,6 +131,18 @@ impl Batch {
         self.operations.retain(keep);
     }
 
+    /// Removes the writes that `is_taken` accepts, and returns them as a batch of their own.
+    pub(crate) fn extract(&mut self, is_taken: impl Fn(&Operation) -> bool) -> Self {
+        Self {
+            operations: self.operations.extract_if(.., |it| is_taken(it)).collect(),
+        }
+    }
+
+    /// Adds all writes of another batch.
+    pub(crate) fn append(&mut self, other: Self) {
+        self.operations.extend(other.operations);
+    }
+
     /// Returns the writes in the order in which they were added.
     pub fn operations(&self) -> &[Operation] {
         &self.operations

@@ -208,12 +208,15 @@ fn family_options(family: Family, shared: &RocksDb) -> Options {
     options.set_max_write_buffer_number(2);
     options.set_arena_block_size(ARENA_BLOCK_BYTES);
     options.set_level_compaction_dynamic_level_bytes(true);
-    let compression = if family.is_incompressible() {
-        DBCompressionType::None
+    if family.is_incompressible() {
+        options.set_compression_type(DBCompressionType::None);
     } else {
-        DBCompressionType::Lz4
-    };
-    options.set_compression_type(compression);
+        options.set_compression_type(DBCompressionType::Lz4);
+    }
+    // The last level has nine tenths of the data. The state stays with LZ4, which execution reads faster.
+    if !family.is_looked_up() {
+        options.set_bottommost_compression_type(DBCompressionType::Zstd);
+    }
     options
 }
 

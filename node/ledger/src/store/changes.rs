@@ -10,7 +10,7 @@ use althing_types::{B256, Bytes};
 
 use super::proven;
 use super::reader::required;
-use crate::records::{self, StoredHeader, StoredReceipt};
+use crate::records::{self, ReceiptRecord, StoredHeader};
 use crate::storage::Batches;
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{LedgerError, keys};
@@ -25,7 +25,7 @@ pub struct Changes {
     /// The keys that the block wrote in [`Column::Code`].
     pub code: Vec<B256>,
     /// The keys that the block wrote in [`Column::Trie`].
-    pub nodes: Vec<B256>,
+    pub nodes: Vec<Bytes>,
 }
 
 /// The encoded value of an account or slot before and after a block. An empty value means that the row does not exist.
@@ -86,7 +86,7 @@ impl Changes {
                     value: value(),
                 }),
                 Column::Code => changes.code.extend(B256::try_from(&operation.key[..])),
-                Column::Trie => changes.nodes.extend(B256::try_from(&operation.key[..])),
+                Column::Trie => changes.nodes.push(key()),
                 _ => {}
             }
         }
@@ -123,7 +123,7 @@ impl Changes {
         let body = required(source, Column::Bodies, &key)?;
         let mut rows = source.iterate(Column::Receipts, &keys::position(height, 0));
         for (index, (position, receipt)) in (0..).zip(proven::receipts(suite, header, &body, &mut rows)?) {
-            let hash = StoredReceipt::read(height, index, &receipt)?.transaction_hash;
+            let hash = ReceiptRecord::read(height, index, &receipt)?.transaction_hash;
             batch.put(Column::Transactions, hash.as_slice(), position.clone());
             batch.put(Column::Receipts, position, receipt);
         }
@@ -150,10 +150,11 @@ pub(super) fn block_batch(
     let header = StoredHeader::read(height, &copy(Column::Headers, &key)?)?.verify(suite.hash_fn())?;
     let changes = Changes::read(height, &copy(Column::Changes, &key)?)?;
     copy(Column::Bodies, &key)?;
-    for (column, hashes) in [(Column::Code, &changes.code), (Column::Trie, &changes.nodes)] {
-        hashes
-            .iter()
-            .try_for_each(|hash| copy(column, hash.as_slice()).map(drop))?;
+    for hash in &changes.code {
+        copy(Column::Code, hash.as_slice())?;
+    }
+    for key in &changes.nodes {
+        copy(Column::Trie, key)?;
     }
     changes.put_history(height, &mut batch);
     changes.put_results(source, suite, &header, &mut batch)?;

@@ -84,15 +84,6 @@ impl Claimed<'_> {
         while built.due_format()?.is_some_and(|due| due <= stored_format) {
             built.migrate()?;
         }
-        // Proofs of old states read their trie nodes from the disk. A trie node that matches its hash is safe to copy.
-        let mut batches = Batches::new(|batch| link.monitor.go_on().and_then(|()| link.disk.storage.write(batch)));
-        for entry in link.reader.iterate(Column::Trie, &[]) {
-            let (key, node) = entry?;
-            if link.suite.hash_fn()(&node)[..] == *key {
-                batches.add(Column::Trie, &key, Some(&node))?;
-            }
-        }
-        batches.flush()?;
         copy_records(link, &[keys::MIGRATION, keys::OLDEST, keys::INDEXED_BLOCKS])?;
         self.opening
             .horizon()
@@ -112,6 +103,8 @@ impl Claimed<'_> {
             copy: Arc::clone(&copy),
             votes: votes.clone(),
             horizon: self.opening.horizon(),
+            guards: Arc::default(),
+            obsolete_from: Default::default(),
             probes: Probes::default(),
         };
         OpenedCopy {

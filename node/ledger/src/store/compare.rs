@@ -12,6 +12,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::changes::{Changes, state_column};
+use super::proven::{has_its_hash, hashed_part};
 use super::reader::{head, height_of};
 use super::tally::{Side, Tally};
 use super::votes::{FoundVotes, is_intact_vote};
@@ -143,10 +144,7 @@ impl Comparison {
             height,
             ..Verdict::default()
         };
-        for column in Column::ALL
-            .into_iter()
-            .filter(|it| !matches!(it, Column::Accounts | Column::Slots))
-        {
+        for column in Column::stored().filter(|it| !matches!(it, Column::Accounts | Column::Slots)) {
             self.read_column(column, &mut verdict, progress)?;
         }
         for (side, ledger) in [(Side::Expected, built), (Side::Stored, &self.stored)] {
@@ -180,7 +178,6 @@ impl Comparison {
 
     fn read_column(&self, column: Column, verdict: &mut Verdict, progress: &dyn Fn(u64)) -> Result<(), StorageError> {
         let store = self.stored.storage();
-        let hash = self.stored.suite().hash_fn();
         // Several blocks may write the same row under its hash, and the store may have those of older states too.
         let is_by_hash = matches!(column, Column::Code | Column::Trie);
         let mut newest = verdict.height;
@@ -203,10 +200,11 @@ impl Comparison {
                     }
                 }
                 None if is_by_hash && self.target.get(column, &key)?.is_some() => {
-                    self.tally.lock().add(Side::Stored, column as u8, &key, &value)
+                    self.tally
+                        .lock()
+                        .add(Side::Stored, column as u8, &key, hashed_part(column, &value))
                 }
-                None if is_by_hash && (hash(&value)[..] == *key || alloy_primitives::keccak256(&value)[..] == *key) => {
-                }
+                None if is_by_hash && has_its_hash(&**self.stored.suite(), column, &key, &value) => {}
                 None if column == Column::Votes && !is_intact_vote(&key, &value) => {
                     verdict.note(column, &key, "it does not match its checksum")
                 }
@@ -216,10 +214,9 @@ impl Comparison {
         }
         for entry in self.target.iterate(column, &[]).take_while(|_| is_by_hash) {
             let (key, value) = entry?;
-            // A trie that is built from a snapshot leaves intermediate nodes behind, which the store need not have.
-            if column == Column::Code || self.first_executed == 0 || store.get(column, &key)?.is_some() {
-                self.tally.lock().add(Side::Expected, column as u8, &key, &value);
-            }
+            self.tally
+                .lock()
+                .add(Side::Expected, column as u8, &key, hashed_part(column, &value));
         }
         Ok(())
     }
@@ -292,6 +289,8 @@ impl Storage for Comparison {
     /// ledger will read again.
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         Changes::add_to(&mut batch);
+        // The code and trie nodes of old states are compared at the end, so pruning must not find them.
+        batch.retain(|row| row.column != Column::Obsolete);
         let genesis = self.stored.genesis();
         let unread = genesis.first_sealed()..genesis.first_needed_with(self.first_executed.saturating_sub(1));
         batch.retain(|row| {

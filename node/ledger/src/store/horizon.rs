@@ -8,7 +8,8 @@ use super::disk::Disk;
 use super::local_copy::LocalCopy;
 use super::reader::{prefixed, snapshots_at};
 use crate::keys;
-use crate::records::{StoredHeader, StoredReceipt};
+use crate::ledger::Guards;
+use crate::records::{ReceiptRecord, StoredHeader};
 use crate::storage::{Batch, Column, StorageError};
 
 /// The number of blocks by which headers outlast the other block data in the local copy of an external database.
@@ -32,18 +33,12 @@ pub(super) struct Horizon {
 impl Horizon {
     /// Returns the lowest height that must stay in the local copy of an external database.
     ///
-    /// The copy keeps the configured number of recent blocks, and all blocks since the current state snapshot, because
-    /// hashing, serving or backing it up needs the values that they replaced. Once a newer snapshot is certified, the
-    /// previous one stays readable for `Snapshots::delay` more blocks.
-    fn first_kept(self, disk: &Disk, head: u64) -> Result<u64, StorageError> {
+    /// The copy keeps the configured number of recent blocks, and all blocks since the newest state snapshot, because
+    /// hashing, serving or backing it up needs the values that they replaced. `guards` can name an older snapshot.
+    fn first_kept(self, disk: &Disk, head: u64, guards: &Guards) -> Result<u64, StorageError> {
         let snapshots = snapshots_at(&*disk.storage, head, self.snapshots)?;
-        let served = snapshots
-            .newest(head.saturating_sub(snapshots.delay()))
-            .or_else(|| snapshots.newest(head));
-        let base = served.or_else(|| snapshots.pending(head));
-        Ok((head + 1)
-            .saturating_sub(self.blocks)
-            .min(base.map_or(u64::MAX, |base| base + 1)))
+        let after_snapshot = guards.with_needed(snapshots, head, |needed| needed.snapshot.saturating_add(1));
+        Ok((head + 1).saturating_sub(self.blocks).min(after_snapshot))
     }
 
     /// Turns a newly built or uploaded ledger into a local copy, which relies on the external database for all blocks
@@ -56,7 +51,7 @@ impl Horizon {
             binding.floor = head + 1;
             binding.oldest = oldest;
         })?;
-        let kept = self.first_kept(disk, head)?;
+        let kept = self.first_kept(disk, head, &Guards::default())?;
         disk.clear(Column::History, |key| {
             keys::parse_history(key).is_some_and(|(_, height)| height < kept)
         })?;
@@ -64,9 +59,9 @@ impl Horizon {
     }
 
     /// Drops one batch of old blocks from the local disk, and returns whether more remain to be dropped.
-    pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
+    pub(super) fn prune(self, copy: &LocalCopy, head: u64, guards: &Guards) -> Result<bool, StorageError> {
         let first = copy.link.disk.binding().oldest.max(self.genesis_height);
-        let kept = self.first_kept(&copy.link.disk, head)?;
+        let kept = self.first_kept(&copy.link.disk, head, guards)?;
         let mut batch = Batch::default();
         let mut height = first;
         while height < kept.min(first + BLOCKS_MAX) && batch.len() < ROWS_MAX {
@@ -102,7 +97,7 @@ fn drop_block(copy: &LocalCopy, height: u64, genesis_height: u64, batch: &mut Ba
     }
     for (index, entry) in (0..).zip(prefixed(local, Column::Receipts, &[], &key)) {
         let (position, receipt) = entry?;
-        let hash = StoredReceipt::read(height, index, &receipt)?.transaction_hash;
+        let hash = ReceiptRecord::read(height, index, &receipt)?.transaction_hash;
         batch.delete(Column::Transactions, hash.as_slice());
         batch.delete(Column::Receipts, position);
     }

@@ -62,11 +62,19 @@ impl LocalCopy {
         Ok(StoredHeader::read(height, &row)?.verify(self.link.suite.hash_fn())?)
     }
 
-    /// Reads a row from the external database. A block body is verified against its header.
+    /// Reads a row from the external database. A block body is verified against its header, and code or a trie node
+    /// against its hash.
     fn stored_row(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let found = self.link.reader.get(column, key)?;
         if let (Column::Bodies, Some(row), Some(height)) = (column, &found, keys::leading_height(key)) {
             proven::body(&*self.link.suite, &self.header(height)?, row)?;
+        }
+        if let (Column::Code | Column::Trie, Some(row)) = (column, &found)
+            && !proven::has_its_hash(&*self.link.suite, column, key, row)
+        {
+            let key = alloy_primitives::hex::encode_prefixed(key);
+            let why = format!("row {key} of {} does not have that hash", column.name());
+            return Err(StorageError::Corrupt(why));
         }
         Ok(found)
     }
@@ -103,8 +111,11 @@ fn unreadable(error: StorageError) -> StorageError {
 impl Storage for LocalCopy {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let found = self.local().get(column, key)?;
-        // In a lookup by hash, the height is in the missing value, so assume height 0.
-        let height = height_of(column, key, &keys::height(0));
+        // A row that is looked up by hash may belong to any block, so assume height 0.
+        let height = match column {
+            Column::Code | Column::Trie => Some(0),
+            _ => height_of(column, key, &keys::height(0)),
+        };
         if found.is_none() && self.is_dropped(height) {
             return self.ask(|_| self.stored_row(column, key));
         }
@@ -172,7 +183,9 @@ impl Storage for LocalCopy {
         if matches!(*blocks, Blocks::Joining) {
             return self.local().write(batch);
         }
+        let local_rows = batch.extract(|it| it.column.is_local());
         blocks.claim()?.write(&batch)?;
+        batch.append(local_rows);
         if writes_record(&batch, keys::OLDEST) {
             // This batch backfills blocks from before a snapshot, which the local disk does not keep.
             batch.retain(|it| it.key == keys::OLDEST);

@@ -2,6 +2,7 @@
 //! still belongs to this process, and drops old blocks from the local copy.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -10,6 +11,9 @@ use super::local_copy::LocalCopy;
 use super::monitor::Monitor;
 use super::reader::head;
 use super::votes::Votes;
+use crate::Ledger;
+use crate::ledger::Guards;
+use crate::state::obsolete;
 use crate::storage::{Lane, StorageError};
 
 const TICK: Duration = Duration::from_secs(1);
@@ -24,6 +28,9 @@ pub struct Maintenance {
     pub(super) copy: Arc<LocalCopy>,
     pub(super) votes: Votes,
     pub(super) horizon: Horizon,
+    pub(super) guards: Arc<Guards>,
+    /// The height below which the local copy is known to list no obsolete rows.
+    pub(super) obsolete_from: AtomicU64,
     pub(super) probes: Probes,
 }
 
@@ -46,6 +53,11 @@ pub struct MaintenanceThread {
 impl Maintenance {
     fn monitor(&self) -> &Arc<Monitor> {
         &self.copy.link.monitor
+    }
+
+    /// Makes the local copy keep the snapshots that readers of `ledger` protect ([`Ledger::protect_snapshot`]).
+    pub fn obey_guards_of(&mut self, ledger: &Ledger) {
+        self.guards = ledger.guards();
     }
 
     /// Reads the external database's fencing tokens and reports problems to the monitor. This lets even an idle process
@@ -91,8 +103,25 @@ impl Maintenance {
     /// be dropped.
     pub fn work(&self) -> Result<bool, StorageError> {
         self.monitor().fault().map_or(Ok(()), Err)?;
-        self.horizon
-            .prune(&self.copy, head(self.copy.local())?.map_or(0, |head| head.height))
+        let head = head(self.copy.local())?.map_or(0, |head| head.height);
+        let has_more_blocks = self.horizon.prune(&self.copy, head, &self.guards)?;
+        Ok(self.drop_obsolete()? || has_more_blocks)
+    }
+
+    /// Drops one batch of the code, table rows and trie nodes that only the states of dropped blocks have, and returns whether
+    /// more remain.
+    fn drop_obsolete(&self) -> Result<bool, StorageError> {
+        let mut heights = self.obsolete_from.load(Ordering::Relaxed)..self.copy.link.disk.binding().oldest;
+        if heights.is_empty() {
+            return Ok(false);
+        }
+        let _no_commits = self.copy.blocks.lock();
+        let batch = obsolete::next_deletions(self.copy.local(), &mut heights)?;
+        if !batch.is_empty() {
+            self.copy.local().write(batch)?;
+        }
+        self.obsolete_from.store(heights.start, Ordering::Relaxed);
+        Ok(!heights.is_empty())
     }
 
     /// Starts a thread that runs the external database's health probes and trims its local copy, until `Monitor::stop`

@@ -1,11 +1,11 @@
-//! Verifies a block's body and receipts against the Merkle roots in its header, because an external database has no
+//! Verifies rows against the Merkle roots in their block's header, or against the hash in their key, because an external database has no
 //! checksum that the node could trust.
 
 use althing_crypto::Suite;
 use althing_types::Block;
 
 use super::reader::missing;
-use crate::records::{BodyRecord, StoredHeader, StoredReceipt};
+use crate::records::{self, BodyRecord, StoredHeader, StoredReceipt};
 use crate::storage::{Column, Entries, Entry, StorageError};
 use crate::{has_receipts, keys};
 
@@ -61,4 +61,19 @@ pub(super) fn receipts(
         return Err(changed());
     }
     Ok(taken)
+}
+
+/// Returns the part of a row of [`Column::Code`] or [`Column::Trie`] that the hash in its key covers.
+pub(super) fn hashed_part(column: Column, row: &[u8]) -> &[u8] {
+    match column {
+        Column::Trie => records::decode_trie_node(row).map_or(&[], |(_, node)| node),
+        _ => row,
+    }
+}
+
+/// Returns whether a row of [`Column::Code`] or [`Column::Trie`] has the hash with which its key ends.
+pub(super) fn has_its_hash(suite: &dyn Suite, column: Column, key: &[u8], row: &[u8]) -> bool {
+    let bytes = hashed_part(column, row);
+    // A genesis of the SM edition chooses one of the two hashes for code.
+    key.ends_with(suite.hash_fn()(bytes).as_slice()) || key.ends_with(alloy_primitives::keccak256(bytes).as_slice())
 }

@@ -177,5 +177,6 @@ pub(crate) fn height_of(column: Column, key: &[u8], value: &[u8]) -> Option<u64>
         Column::History => keys::parse_history(key).map(|(_, height)| height),
         Column::Meta => keys::indexed_height(key),
         Column::Accounts | Column::Slots | Column::Code | Column::Trie | Column::Votes => None,
+        Column::References | Column::Obsolete => None,
     }
 }

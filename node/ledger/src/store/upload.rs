@@ -27,8 +27,7 @@ pub(super) fn upload(link: &Link, blocks: &mut Claim) -> Result<(), StorageError
 fn write_rows(link: &Link, blocks: &mut Claim, is_upload: bool) -> Result<(), StorageError> {
     let source = if is_upload { &*link.disk.storage } else { &link.reader };
     let mut batches = Batches::new(|batch| link.monitor.go_on().and_then(|()| blocks.write(&batch)));
-    for (done, column) in Column::ALL
-        .into_iter()
+    for (done, column) in Column::stored()
         .enumerate()
         .filter(|(_, column)| *column != Column::Votes)
     {

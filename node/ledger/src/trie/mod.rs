@@ -4,13 +4,13 @@
 //! root hash ──load on the way──▶ Node tree ──insert, remove──▶ Node tree ──seal──▶ new nodes by hash, new root hash
 //! ```
 //!
-//! Old nodes stay, so every old root can still be read and proved. The node hash is the edition's, which is why no
+//! Replaced nodes stay until they are pruned, so old roots can still be read and proved. The node hash is the edition's, which is why no
 //! published trie fits: they are bound to Keccak-256. All keys are 32-byte hashes, so no branch has a value.
 
 mod node;
 mod tree;
 
-pub(crate) use tree::{Nodes, Trie, prove};
+pub(crate) use tree::{Sealed, Trie, prove};
 
 use althing_types::B256;
 

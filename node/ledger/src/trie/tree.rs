@@ -10,13 +10,23 @@ use super::node::Node;
 use crate::LedgerError;
 
 /// Encoded nodes by their hash.
-pub(crate) type Nodes = HashMap<B256, Vec<u8>>;
+pub(super) type Nodes = HashMap<B256, Vec<u8>>;
 
 /// A trie with unsaved changes.
 pub(crate) struct Trie<'a> {
     root: Node,
     source: &'a dyn NodeSource,
     hash: HashFn,
+    /// The hashes of the nodes that were read from `source`.
+    loaded: Vec<B256>,
+}
+
+/// A changed trie's root hash, and how its nodes differ from those under the former root.
+pub(crate) struct Sealed {
+    pub(crate) root: B256,
+    pub(crate) created: HashMap<B256, Vec<u8>>,
+    /// The nodes that the trie no longer has. With hashes as keys, no node occurs twice in one trie (ADR 0131).
+    pub(crate) replaced: Vec<B256>,
 }
 
 impl<'a> Trie<'a> {
@@ -27,7 +37,12 @@ impl<'a> Trie<'a> {
         } else {
             Node::Stored(root)
         };
-        Self { root, source, hash }
+        Self {
+            root,
+            source,
+            hash,
+            loaded: Vec::new(),
+        }
     }
 
     /// Looks up a key. Nodes loaded along the path are kept, because an update usually follows.
@@ -36,7 +51,7 @@ impl<'a> Trie<'a> {
         let mut node = &mut self.root;
         loop {
             if let Node::Stored(hash) = node {
-                *node = load(self.source, hash)?;
+                *node = load(self.source, hash, &mut self.loaded)?;
             }
             match node {
                 Node::Extension { path, child } if rest.starts_with(path) => {
@@ -67,24 +82,35 @@ impl<'a> Trie<'a> {
         Ok(())
     }
 
-    /// Encodes all loaded or changed nodes into `nodes`, and returns the new root hash.
-    pub(crate) fn seal(self, nodes: &mut Nodes) -> B256 {
-        match &self.root {
+    /// Encodes and hashes the changed nodes.
+    pub(crate) fn seal(mut self) -> Sealed {
+        let mut nodes = Nodes::new();
+        let root = match &self.root {
             Node::Empty => EMPTY_ROOT_HASH,
             Node::Stored(hash) => *hash,
             root => {
-                let encoded = root.encode(self.hash, nodes);
+                let encoded = root.encode(self.hash, &mut nodes);
                 let digest = (self.hash)(&encoded);
                 nodes.insert(digest, encoded);
                 digest
             }
+        };
+        // A loaded node that comes out the same is neither new nor replaced.
+        self.loaded.retain(|hash| nodes.remove(hash).is_none());
+        Sealed {
+            root,
+            created: nodes,
+            replaced: self.loaded,
         }
     }
 
-    fn insert_at(&self, node: Node, path: Nibbles, value: Vec<u8>) -> Result<Node, LedgerError> {
+    fn insert_at(&mut self, node: Node, path: Nibbles, value: Vec<u8>) -> Result<Node, LedgerError> {
         match node {
             Node::Empty => Ok(Node::Leaf { path, value }),
-            Node::Stored(hash) => self.insert_at(load(self.source, &hash)?, path, value),
+            Node::Stored(hash) => {
+                let node = load(self.source, &hash, &mut self.loaded)?;
+                self.insert_at(node, path, value)
+            }
             Node::Leaf { path: own, .. } if own == path => Ok(Node::Leaf { path, value }),
             Node::Leaf { path: own, value: old } => {
                 let common = own.common_prefix_length(&path);
@@ -127,10 +153,13 @@ impl<'a> Trie<'a> {
         }
     }
 
-    fn remove_at(&self, node: Node, path: Nibbles) -> Result<Node, LedgerError> {
+    fn remove_at(&mut self, node: Node, path: Nibbles) -> Result<Node, LedgerError> {
         match node {
             Node::Empty => Ok(Node::Empty),
-            Node::Stored(hash) => self.remove_at(load(self.source, &hash)?, path),
+            Node::Stored(hash) => {
+                let node = load(self.source, &hash, &mut self.loaded)?;
+                self.remove_at(node, path)
+            }
             Node::Leaf { path: own, .. } if own == path => Ok(Node::Empty),
             leaf @ Node::Leaf { .. } => Ok(leaf),
             Node::Extension {
@@ -155,7 +184,7 @@ impl<'a> Trie<'a> {
     }
 
     /// Returns a branch with these children. If only one child is left, returns that child with a longer path instead.
-    fn shrink(&self, mut children: Box<[Node; 16]>) -> Result<Node, LedgerError> {
+    fn shrink(&mut self, mut children: Box<[Node; 16]>) -> Result<Node, LedgerError> {
         let mut left = children
             .iter()
             .enumerate()
@@ -167,7 +196,7 @@ impl<'a> Trie<'a> {
         let path = Nibbles::from_nibbles([only as u8]);
         let node = std::mem::take(child(&mut children, &path, 0)?);
         let node = if let Node::Stored(hash) = &node {
-            load(self.source, hash)?
+            load(self.source, hash, &mut self.loaded)?
         } else {
             node
         };
@@ -238,7 +267,9 @@ fn prefixed(path: Nibbles, node: Node) -> Node {
     }
 }
 
-fn load(source: &dyn NodeSource, hash: &B256) -> Result<Node, LedgerError> {
+/// Reads a node from `source`, and adds its hash to `loaded`.
+fn load(source: &dyn NodeSource, hash: &B256, loaded: &mut Vec<B256>) -> Result<Node, LedgerError> {
+    loaded.push(*hash);
     decode(hash, &source.node(hash)?)
 }
 
@@ -297,7 +328,6 @@ mod tests {
             let mut root = EMPTY_ROOT_HASH;
             let mut entries = BTreeMap::new();
             for round in rounds {
-                let mut fresh = Nodes::new();
                 let mut trie = Trie::at(root, &nodes, keccak);
                 for (key, value) in round {
                     match value {
@@ -312,9 +342,10 @@ mod tests {
                     }
                     prop_assert_eq!(trie.get(&key).unwrap(), entries.get(&key).cloned());
                 }
-                root = trie.seal(&mut fresh);
+                let sealed = trie.seal();
+                root = sealed.root;
                 prop_assert_eq!(root, reference_root(&entries));
-                nodes.extend(fresh);
+                nodes.extend(sealed.created);
                 let mut trie = Trie::at(root, &nodes, keccak);
                 for key in entries.keys().copied().chain([B256::repeat_byte(9), B256::ZERO]) {
                     let value = entries.get(&key).cloned();

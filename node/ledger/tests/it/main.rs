@@ -12,6 +12,7 @@ mod encrypted;
 mod engines;
 mod ethereum_trie;
 mod migrations;
+mod obsolete;
 mod pruning;
 mod store;
 mod suite;

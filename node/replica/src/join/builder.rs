@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use alloy_primitives::keccak256;
-use althing_execution::{VALUE_ACCOUNTS, governance_from_slots};
+use althing_execution::governance_from_slots;
 use althing_ledger::storage::Storage;
 use althing_ledger::{Ledger, LedgerError, ProvenSealers, Staging};
 use althing_replication::snapshot::{SealerHistory, WholeBlock};
@@ -95,7 +95,7 @@ impl<'a> Builder<'a> {
     pub(crate) fn missing_values(&self) -> impl Iterator<Item = Result<B256, LedgerError>> {
         let if_missing = |hash| Ok((!self.staging.has_value(&hash)?).then_some(hash));
         self.staging
-            .named_values(&VALUE_ACCOUNTS)
+            .named_values()
             .filter_map(move |named| named.and_then(if_missing).transpose())
     }
 

@@ -1,6 +1,7 @@
 //! Builds a verified ledger from a backup or an external database (a [`Source`]). It loads a certified snapshot or
 //! starts from the genesis, and then executes the later blocks.
 
+use std::collections::HashSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -27,6 +28,8 @@ use crate::halt_reason::HaltReason;
 
 /// The approximate number of bytes that are written to the new ledger in one batch.
 const BATCH_BYTES: usize = 4 << 20;
+/// The number of hashes that are remembered so that no code is read twice.
+const RECENT_VALUES_MAX: usize = 100_000;
 
 /// How much history a ledger gets when it is built from a backup or an external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -389,7 +392,17 @@ impl Joiner<'_> {
         let mut hashes = Vec::new();
         let mut values = Vec::new();
         let mut written = bytes;
-        self.source.values(&mut |hash, value| {
+        // Many accounts can have the same code, which counts as missing until its batch is written.
+        let mut recent = HashSet::new();
+        let is_new = |hash: &B256| {
+            if recent.len() == RECENT_VALUES_MAX {
+                recent.clear();
+            }
+            recent.insert(*hash)
+        };
+        // A failed read ends the list, and is reported by the check below.
+        let mut needed = builder.missing_values().map_while(Result::ok).filter(is_new);
+        self.source.values(&mut needed, &mut |hash, value| {
             bytes += (hash.len() + value.len()) as u64;
             hashes.push(hash);
             values.push(value);

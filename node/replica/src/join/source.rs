@@ -30,8 +30,12 @@ pub trait Source {
     /// Passes the chunks of the snapshot at this height to `visit`, in order.
     fn chunks(&self, height: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
 
-    /// Passes all contract code and all rows of tables to `visit`, each with its hash.
-    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
+    /// Passes contract code and rows of tables to `visit`, each with its hash: those that it has of `needed`, and possibly others.
+    fn values(
+        &self,
+        needed: &mut dyn Iterator<Item = B256>,
+        visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>,
+    ) -> Result<(), JoinError>;
 }
 
 /// Exposes an existing ledger as a [`Source`], to read it from an external database or to back it up.
@@ -83,10 +87,18 @@ impl Source for StoredLedger {
         walked.map_err(unreadable)
     }
 
-    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
-        self.ledger
-            .values()
-            .try_for_each(|entry| entry.map_err(unreadable).and_then(|(hash, value)| visit(hash, value)))
+    fn values(
+        &self,
+        needed: &mut dyn Iterator<Item = B256>,
+        visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>,
+    ) -> Result<(), JoinError> {
+        // A scan would also read every value that was ever replaced.
+        for hash in needed {
+            if let Some(value) = self.ledger.value(&hash).map_err(unreadable)? {
+                visit(hash, value)?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -131,7 +131,11 @@ impl Source for Blocks {
         Ok(())
     }
 
-    fn values(&self, _: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+    fn values(
+        &self,
+        _: &mut dyn Iterator<Item = B256>,
+        _: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>,
+    ) -> Result<(), JoinError> {
         Ok(())
     }
 }

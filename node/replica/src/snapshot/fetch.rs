@@ -20,8 +20,7 @@ use crate::join::JoinError;
 use crate::sync::Status;
 use crate::task::Timer;
 
-/// The download timeout in milliseconds. If no requested item arrives completely within this time, the attempt is
-/// abandoned.
+/// The download timeout in milliseconds. If the download makes no progress within this time, the attempt is abandoned.
 const PATIENCE_MS: u64 = 180_000;
 const POLL_MS: u64 = 50;
 
@@ -144,7 +143,9 @@ impl Fetch {
     ) -> Result<(), Break> {
         loop {
             let deadline_ms = self.context.clock.monotonic_ms() + PATIENCE_MS;
-            let Some(Delivery { peer, item, bytes }) = self.next(&suits, deadline_ms).await? else {
+            let Some(Delivery { peer, item, bytes }) =
+                self.next_with_patience(&suits, deadline_ms, PATIENCE_MS).await?
+            else {
                 return Ok(());
             };
             match take(&mut self.downloads, &item, &bytes) {
@@ -174,6 +175,18 @@ impl Fetch {
         suits: impl Fn(&Status) -> bool,
         deadline_ms: u64,
     ) -> Result<Option<Delivery>, Break> {
+        self.next_with_patience(suits, deadline_ms, 0).await
+    }
+
+    /// Waits like [`Self::next`], but each further page of a long item postpones the deadline to `patience_ms` after it.
+    async fn next_with_patience(
+        &mut self,
+        suits: impl Fn(&Status) -> bool,
+        mut deadline_ms: u64,
+        patience_ms: u64,
+    ) -> Result<Option<Delivery>, Break> {
+        // Only a new record counts as progress, or a peer could begin an item again and again.
+        let mut longest = self.downloads.longest_transfer();
         loop {
             self.go_on()?;
             self.ask(&suits);
@@ -190,6 +203,10 @@ impl Fetch {
                 .serve(&mut |peer, payload| received = Some((*peer, self.downloads.receive(now_ms, peer, payload))));
             match received {
                 None => self.timer.wait_until(now_ms + POLL_MS).await,
+                Some((_, Ok(None))) if self.downloads.longest_transfer() > longest => {
+                    longest = self.downloads.longest_transfer();
+                    deadline_ms = deadline_ms.max(now_ms + patience_ms);
+                }
                 Some((_, Ok(None))) => {}
                 Some((peer, Ok(Some((item, bytes))))) => {
                     // The peer reads its next item while this one is checked and written.

@@ -9,7 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use althing_ledger::{Ledger, PruningGuard, SnapshotIndex};
-use althing_replication::snapshot::{Ask, Item, Page};
+use althing_replication::snapshot::{Answer, Ask, Item, Uploads};
 use althing_replication::sync::Requests;
 use althing_types::{Bytes, NodeId, Snapshots};
 use crossbeam_channel::{Receiver, bounded};
@@ -42,6 +42,7 @@ pub(super) struct Server {
     context: Arc<Context>,
     inbox: Arc<dyn Inbox>,
     requests: Requests<Ask>,
+    uploads: Uploads,
     visits: BTreeMap<NodeId, Visit>,
     /// The chunk index of each snapshot, keyed by the snapshot's height. `None` means that building the index failed.
     indexes: BTreeMap<u64, Option<SnapshotIndex>>,
@@ -73,7 +74,7 @@ impl Task for Server {
             .requests
             .next_due()
             .map(|at_ms| at_ms.max(now_ms.saturating_add(debt_ms)));
-        let review_ms = (!self.visits.is_empty()).then_some(now_ms + REVIEW_MS);
+        let review_ms = (!self.visits.is_empty() || !self.uploads.is_empty()).then_some(now_ms + REVIEW_MS);
         NextPoll::new(!self.inbox.is_empty(), request_ms.or(review_ms))
     }
 }
@@ -84,6 +85,7 @@ impl Server {
             inbox: context.group_sender.listen(Module::SnapshotRequests).into(),
             context,
             requests: Requests::default(),
+            uploads: Uploads::default(),
             visits: BTreeMap::new(),
             indexes: BTreeMap::new(),
             walk: None,
@@ -110,6 +112,7 @@ impl Server {
     /// Forgets the joining members that have caught up, have left or use an outdated snapshot. Also collects a newly
     /// built chunk index, and drops the indexes that are no longer needed.
     fn review(&mut self, now_ms: u64) {
+        self.uploads.expire(now_ms);
         let view = self.context.view.load();
         let newest = self.newest().unwrap_or(0);
         let ledger = &self.context.ledger;
@@ -137,14 +140,18 @@ impl Server {
             return;
         };
         let began = self.context.clock.monotonic();
-        let read = self.read(peer, &ask.item, now_ms);
-        let read =
-            read.inspect_err(|error| debug!(peer = %peer.short(), "a part of a snapshot is not served: {error}"));
-        let page = Page::of(&ask, &read.ok().flatten().unwrap_or_default());
+        let mut uploads = std::mem::take(&mut self.uploads);
+        let Answer { page, is_wasteful } = uploads.answer(now_ms, peer, &ask, || {
+            let read = self.read(peer, &ask.item, now_ms);
+            let read =
+                read.inspect_err(|error| debug!(peer = %peer.short(), "a part of a snapshot is not served: {error}"));
+            read.ok().flatten().unwrap_or_default()
+        });
+        self.uploads = uploads;
         // The pause protects other peers and the group's clients, so there is none while neither waits.
         let others_wait =
             self.requests.next_due().is_some() || !self.inbox.is_empty() || self.context.pool.size().executable > 0;
-        if others_wait || page.bytes.is_empty() {
+        if others_wait || is_wasteful || page.bytes.is_empty() {
             self.requests
                 .charge(peer, page.bytes.len(), self.context.clock.elapsed(began), now_ms);
         }
@@ -189,10 +196,7 @@ impl Server {
     fn visit(&mut self, peer: NodeId, base: u64, now_ms: u64) {
         let visit = Visit {
             base,
-            _guard: self
-                .context
-                .ledger
-                .protect_from_pruning(self.context.ledger.genesis().first_needed_with(base)),
+            _guard: self.context.ledger.protect_snapshot(base),
             seen_ms: now_ms,
         };
         self.visits.insert(peer, visit);

@@ -59,7 +59,7 @@ pub(super) fn headers(ledger: &Ledger, first: u64, last: u64) -> Read {
 
 /// Builds an RLP list of the first encoded element and as many more as fit into one response page.
 ///
-/// A response of several pages is read again for each page and must come out the same each time. Only a list with a
+/// A response of several pages may be read again for a later page, and must come out the same each time. Only a list with a
 /// single element may therefore exceed a page.
 fn fitting(elements: impl Iterator<Item = Result<Vec<u8>, LedgerError>>) -> Result<Vec<u8>, LedgerError> {
     let mut payload = Vec::new();

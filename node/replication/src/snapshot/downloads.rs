@@ -83,6 +83,11 @@ impl Downloads {
         self.waiting.is_empty() && self.sources.values().all(|source| source.transfer.is_none())
     }
 
+    /// Returns how many bytes the most advanced unfinished item has so far.
+    pub fn longest_transfer(&self) -> usize {
+        self.transfers().map(|it| it.bytes.len()).max().unwrap_or(0)
+    }
+
     /// Excludes `peer` from downloads until `forgive` is called.
     pub fn refuse(&mut self, peer: NodeId) {
         self.sources.entry(peer).or_default().is_refused = true;

@@ -14,12 +14,14 @@ mod downloads;
 mod sealer_history;
 #[cfg(test)]
 mod tests;
+mod uploads;
 mod wire;
 
 pub use althing_proof::{Certified, Change};
 pub use ancestors::Ancestors;
 pub use downloads::Downloads;
 pub use sealer_history::{Candidate, Choice, SealerHistory, choose};
+pub use uploads::{Answer, Uploads};
 pub use wire::{
     Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, HEADERS_MAX, Item, PAGE_BYTES, Page, VALUES_MAX, WholeBlock, list,
 };

@@ -73,10 +73,14 @@ impl Source for FalseBackup<'_> {
         })
     }
 
-    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+    fn values(
+        &self,
+        needed: &mut dyn Iterator<Item = B256>,
+        visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>,
+    ) -> Result<(), JoinError> {
         match self.flaw {
             Flaw::MissingValues => Ok(()),
-            _ => self.truth.values(visit),
+            _ => self.truth.values(needed, visit),
         }
     }
 }

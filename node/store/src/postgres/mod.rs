@@ -113,7 +113,7 @@ impl Postgres {
              CREATE TABLE {schema}.owners (lane text PRIMARY KEY, epoch bigint NOT NULL, sequence bigint NOT NULL, holder text NOT NULL);",
             self.node
         );
-        for column in Column::ALL {
+        for column in Column::stored() {
             // With room in its page, a row is replaced without a new entry in the index.
             let is_updated = matches!(column, Column::Accounts | Column::Slots);
             let name = column.name();

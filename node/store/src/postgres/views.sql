@@ -106,20 +106,19 @@ FROM store_N.transactions;
 
 -- OFFSET keeps the planner from joining all headers with all receipts.
 CREATE VIEW store_N.decoded_receipts AS
-SELECT group_N.as_bigint(headers.key) AS block, group_N.as_bigint(substr(found.key, 9)) AS index, stored, receipt
+SELECT group_N.as_bigint(headers.key) AS block, group_N.as_bigint(substr(found.key, 9)) AS index, stored
 FROM store_N.headers,
      LATERAL (SELECT * FROM store_N.receipts WHERE key BETWEEN headers.key AND headers.key || int4send(-1) OFFSET 0) found,
-     group_N.rlp_list(found.value) stored,
-     group_N.rlp_items(stored[4]) receipt;
+     group_N.rlp_list(found.value) stored;
 
 CREATE VIEW group_N.receipts AS
 SELECT block,
        index,
        stored[1] AS hash,
-       group_N.as_bigint(receipt[2]) AS status,
-       group_N.as_bigint(receipt[3]) AS gas_used,
-       nullif(receipt[7], '') AS contract,
-       receipt[8] AS output
+       group_N.as_bigint(stored[4]) AS status,
+       group_N.as_bigint(stored[5]) AS gas_used,
+       nullif(stored[8], '') AS contract,
+       stored[9] AS output
 FROM store_N.decoded_receipts;
 
 CREATE VIEW group_N.logs AS
@@ -134,7 +133,7 @@ SELECT block,
        topic[4] AS topic3,
        event[3] AS data
 FROM store_N.decoded_receipts,
-     unnest(group_N.rlp_items(receipt[5])) WITH ORDINALITY emitted (encoded, place),
+     unnest(group_N.rlp_items(stored[7])) WITH ORDINALITY emitted (encoded, place),
      group_N.rlp_items(emitted.encoded) event,
      group_N.rlp_items(event[2]) topic;
 

@@ -26,7 +26,7 @@ pub(crate) fn reads_find_nothing_before_the_first_write(store: &Arc<dyn Store>) 
     let server = store.check().unwrap();
     for _ in 0..2 {
         assert_eq!(store.owner(Lane::Blocks), Ok(None));
-        for column in Column::ALL {
+        for column in Column::stored() {
             assert_eq!(store.get(column, b"key"), Ok(None));
             assert_eq!(store.scan(column, b"", b"", 10), Ok(Vec::new()));
         }
@@ -110,7 +110,7 @@ pub(crate) fn reads_equal_those_of_an_ordered_map(store: &Arc<dyn Store>) {
     let mut model = BTreeMap::new();
     for _ in 0..12 {
         let mut batch = Batch::default();
-        for column in Column::ALL.into_iter().cycle().take(400) {
+        for column in Column::stored().cycle().take(400) {
             let key = bytes(random);
             let value = bytes(random);
             if random.random_ratio(1, 3) {
@@ -122,7 +122,7 @@ pub(crate) fn reads_equal_those_of_an_ordered_map(store: &Arc<dyn Store>) {
             }
         }
         append(store, Lane::Blocks, &batch).unwrap();
-        for column in Column::ALL {
+        for column in Column::stored() {
             let from = bytes(random);
             let mut prefix = bytes(random);
             prefix.pop();

@@ -4,9 +4,10 @@ use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_execution::genesis_snapshot::{Entry, export_account, export_slot};
 use althing_execution::memory::MemoryState;
-use althing_execution::{CallOutcome, ExecutedBlock, ResourceLimits, VALUE_ACCOUNTS, call, governance, status};
+use althing_execution::{CallOutcome, ExecutedBlock, ResourceLimits, call, governance, status};
 use althing_governance::fisco_abi::{CNS, CRUD, Cns, Crud, KV_TABLE_FACTORY, TABLE_FACTORY, TableFactory};
 use althing_types::call::CallRequest;
+use althing_types::state::VALUE_ACCOUNTS;
 use althing_types::{Address, ChangeSet, StateReader, Transaction};
 
 use super::context::Context;

@@ -7,8 +7,8 @@ use althing_types::Bytes;
 use althing_types::{B256, Part};
 
 use crate::error::StorageResultExt;
-use crate::state::{chunk_entries, each_chunk, read_chunk};
-use crate::storage::{Column, Storage};
+use crate::state::{chunk_entries, each_chunk, obsolete, read_chunk};
+use crate::storage::{Column, Entry, Storage, StorageError};
 use crate::store::copy_history;
 use crate::{Ledger, LedgerError};
 
@@ -85,15 +85,22 @@ impl Ledger {
         })
     }
 
-    /// Returns all contract code and all rows of contracts' FISCO tables, each with its hash.
-    pub fn values(&self) -> impl Iterator<Item = Result<(B256, Bytes), LedgerError>> {
-        self.storage().iterate(Column::Code, &[]).map(|entry| {
+    /// Returns the contract code or table row with this hash, or `None` if the ledger lacks it.
+    pub fn value(&self, hash: &B256) -> Result<Option<Bytes>, LedgerError> {
+        let stored = self.storage().get(Column::Code, hash.as_slice());
+        Ok(stored.during("read code")?.map(Bytes::from))
+    }
+
+    /// Returns the contract code and table rows of the state after block `height` and of later states, each with its hash.
+    pub fn values_from(&self, height: u64) -> impl Iterator<Item = Result<(B256, Bytes), LedgerError>> {
+        let if_used = move |entry: Result<Entry, StorageError>| {
             let (key, value) = entry.during("read code")?;
-            Ok((
-                B256::try_from(&key[..]).map_err(|error| LedgerError::corrupt("key of some code", error))?,
-                value.into(),
-            ))
-        })
+            let hash = B256::try_from(&key[..]).map_err(|error| LedgerError::corrupt("key of some code", error))?;
+            let is_unused = obsolete::is_unused_from(self.storage(), &hash, height)?;
+            Ok((!is_unused).then(|| (hash, value.into())))
+        };
+        let entries = self.storage().iterate(Column::Code, &[]);
+        entries.map(if_used).filter_map(Result::transpose)
     }
 
     /// Returns chunk `number` of a snapshot, or `None` if there is no such chunk. Fails if its hash differs from the

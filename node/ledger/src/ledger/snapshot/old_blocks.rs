@@ -98,7 +98,7 @@ impl Ledger {
         };
         let first = self.inner.recorded_oldest(first);
         let batch = rows(blocks, &self.inner.salt, self.inner.indexed_blocks()?.as_ref());
-        let written = self.inner.write_oldest(batch, |oldest, _| {
+        let written = self.inner.write_oldest(batch, |oldest| {
             oldest.header = oldest.header.min(first);
             oldest.body = first;
             oldest.receipt = first;

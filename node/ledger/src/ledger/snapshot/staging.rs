@@ -3,22 +3,25 @@
 //! The caller adds chunks, code and recent blocks, builds the trie if the group has one, and calls `finish`. Only that
 //! last write makes the storage a valid ledger.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use althing_types::genesis::StateKind;
-use althing_types::state::EMPTY_CODE_HASH;
+use althing_types::state::{EMPTY_CODE_HASH, VALUE_ACCOUNTS};
 use althing_types::{Address, B256, Bytes, Oldest, U256};
 
 use super::old_blocks::{OldBlock, rows};
 use super::{ProvenSealers, proof_key, trie};
 use crate::error::StorageResultExt;
 use crate::records::{self, HeadRecord, StoredHeader};
-use crate::state::chunk_entries;
+use crate::state::{chunk_entries, obsolete};
 use crate::storage::{Batch, Column, Storage};
 use crate::{Ledger, LedgerError, keys, put_oldest};
 
 const DURING: &str = "store a snapshot";
+/// The number of references to code and table rows that are counted in one write.
+const REFERENCES_AT_ONCE: usize = 20_000;
 
 /// An incomplete ledger that is being built from a snapshot.
 #[derive(Debug)]
@@ -52,13 +55,12 @@ impl Staging {
     }
 
     /// Returns the hashes of all code and table rows that the stored chunks refer to, possibly with duplicates.
-    /// `holders` are the system accounts whose slots contain such hashes.
-    pub fn named_values<'a>(&'a self, holders: &'a [Address]) -> impl Iterator<Item = Result<B256, LedgerError>> + 'a {
+    pub fn named_values(&self) -> impl Iterator<Item = Result<B256, LedgerError>> {
         let code = self.storage.iterate(Column::Accounts, &[]).map(|entry| {
             let account = records::decode_account(&Address::ZERO, &entry.during(DURING)?.1)?;
             Ok(account.map_or(EMPTY_CODE_HASH, |account| account.code_hash))
         });
-        let words = holders.iter().flat_map(move |holder| {
+        let words = VALUE_ACCOUNTS.iter().flat_map(move |holder| {
             let slots = self.storage.iterate(Column::Slots, holder.as_slice());
             let own =
                 slots.take_while(move |entry| !matches!(entry, Ok((key, _)) if !key.starts_with(holder.as_slice())));
@@ -129,6 +131,7 @@ impl Staging {
     /// Fails if the snapshot's block is missing, has no transaction totals, or disagrees with `changes`.
     pub fn finish(self, state: B256, changes: &[ProvenSealers], first: u64) -> Result<(), LedgerError> {
         let header = self.header()?;
+        self.count_references()?;
         let origin = &self.origin.inner;
         let mut batch = Batch::default();
         let next = changes.last().map_or(&origin.genesis.sealers, |last| &last.sealers);
@@ -182,6 +185,21 @@ impl Staging {
         };
         put_oldest(&mut batch, oldest);
         self.storage.write(batch).during(DURING)
+    }
+
+    /// Stores the number of references to each contract code and table row, which later blocks keep up to date.
+    fn count_references(&self) -> Result<(), LedgerError> {
+        let mut named = self.named_values().peekable();
+        while named.peek().is_some() {
+            let mut counts = BTreeMap::new();
+            for hash in named.by_ref().take(REFERENCES_AT_ONCE) {
+                *counts.entry(hash?).or_default() += 1;
+            }
+            let mut batch = Batch::default();
+            obsolete::count_references(&*self.storage, self.height, counts, &mut batch)?;
+            self.storage.write(batch).during(DURING)?;
+        }
+        Ok(())
     }
 
     fn header(&self) -> Result<StoredHeader, LedgerError> {

@@ -1,8 +1,7 @@
 //! Builds the state trie from the accounts and slots of a snapshot.
 //!
 //! A trie is ordered by the hashes of its keys. If leaves were inserted in another order, each batch would rewrite
-//! nodes throughout the trie, and replaced nodes are never deleted. The leaves are therefore sorted in a scratch
-//! storage first.
+//! nodes throughout the trie. The leaves are therefore sorted in a scratch storage first.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,7 +11,7 @@ use althing_types::{Address, B256, HashFn};
 use crate::error::StorageResultExt;
 use crate::state::LayeredNodes;
 use crate::storage::{Batch, Column, Entry, Storage};
-use crate::trie::{Nodes, Trie};
+use crate::trie::Trie;
 use crate::{LedgerError, keys, records};
 
 /// The maximum number of rows per write, and of trie leaves held in memory.
@@ -42,15 +41,16 @@ pub(super) fn build(
     let mut slots = rows(scratch.iterate(Column::Slots, &[])).peekable();
     for entry in rows(storage.iterate(Column::Accounts, &[])) {
         let (key, value) = entry?;
-        let account = records::decode_account(&Address::ZERO, &value)?.ok_or_else(malformed)?;
+        let address = Address::try_from(&key[..]).ok().ok_or_else(malformed)?;
+        let account = records::decode_account(&address, &value)?.ok_or_else(malformed)?;
         let own = std::iter::from_fn(|| slots.next_if(|slot| !matches!(slot, Ok((of, _)) if !of.starts_with(&key))));
-        let storage_root = insert_all(own, &mut nodes, hash)?;
+        let storage_root = insert_all(Some(address), own, &mut nodes, hash)?;
         let leaf = TrieAccount::new(account.nonce, account.balance, storage_root, account.code_hash);
         sorted.put(Column::Accounts, hash(&key).as_slice(), alloy_rlp::encode(leaf))?;
     }
     sorted.flush()?;
 
-    let root = insert_all(rows(scratch.iterate(Column::Accounts, &[])), &mut nodes, hash)?;
+    let root = insert_all(None, rows(scratch.iterate(Column::Accounts, &[])), &mut nodes, hash)?;
     nodes.flush()?;
     if cancelled.load(Ordering::Relaxed) {
         return Ok(None);
@@ -66,25 +66,22 @@ fn until<'a>(
     entries.map(|entry| entry.during(DURING))
 }
 
-/// Builds one trie from `leaves` and returns its root. The last 32 bytes of each entry's key are its key in the trie.
+/// Builds the storage trie of `owner`, or the trie of accounts, from `leaves` and returns its root. The last 32 bytes of each entry's key are its key in the trie.
 fn insert_all(
+    owner: Option<Address>,
     leaves: impl Iterator<Item = Result<Entry, LedgerError>>,
     writer: &mut Writer<'_>,
     hash: HashFn,
 ) -> Result<B256, LedgerError> {
     let mut leaves = leaves.peekable();
     let mut root = EMPTY_ROOT_HASH;
-    let source = LayeredNodes {
-        storage: writer.storage,
-        unwritten: None,
-    };
+    let source = LayeredNodes::latest(writer.storage, None).of(owner);
     while leaves.peek().is_some() {
         if root != EMPTY_ROOT_HASH {
             // The next batch of leaves reads the rightmost nodes that the previous batch wrote.
             writer.flush()?;
         }
         let mut trie = Trie::at(root, &source, hash);
-        let mut nodes = Nodes::new();
         for leaf in leaves.by_ref().take(ROWS) {
             let (key, value) = leaf?;
             trie.insert(
@@ -92,9 +89,17 @@ fn insert_all(
                 value.into_vec(),
             )?;
         }
-        root = trie.seal(&mut nodes);
-        for (name, node) in nodes {
-            writer.put(Column::Trie, name.as_slice(), node)?;
+        let sealed = trie.seal();
+        root = sealed.root;
+        for hash in sealed.replaced {
+            writer
+                .batch
+                .delete(Column::Trie, keys::trie_node(owner.as_ref(), &hash));
+        }
+        for (hash, node) in sealed.created {
+            // Height 0 lies before any block that can replace the node.
+            let row = records::encode_trie_node(0, &node);
+            writer.put(Column::Trie, &keys::trie_node(owner.as_ref(), &hash), row)?;
         }
     }
     Ok(root)

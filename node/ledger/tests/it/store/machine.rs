@@ -205,7 +205,7 @@ impl Machine {
         let target = empty_disk(&self.store);
         let staging = Staging::new(peer.clone(), Arc::clone(&target), INTERVAL);
         staging.put_chunks(&chunks(&peer, INTERVAL)).unwrap();
-        let (hashes, values): (Vec<_>, Vec<_>) = peer.values().map(Result::unwrap).unzip();
+        let (hashes, values): (Vec<_>, Vec<_>) = peer.values_from(INTERVAL).map(Result::unwrap).unzip();
         staging.put_values(&hashes, &values).unwrap();
         staging.put_blocks(old_blocks(&peer, first, INTERVAL)).unwrap();
         assert!(!staging.needs_trie() || staging.build_trie(&InMemory::new(), &AtomicBool::new(false)).unwrap());
@@ -238,7 +238,7 @@ impl Machine {
 
     pub(super) fn start(&self) -> Outcome<Process> {
         let monitor = self.monitor();
-        let (storage, votes, records, maintenance) = match self.open_copy(&monitor)? {
+        let (storage, votes, records, mut maintenance) = match self.open_copy(&monitor)? {
             Some(copy) => (copy.storage, copy.votes, copy.records, Some(copy.maintenance)),
             None => {
                 let opened = VoteLog::open(&self.votes_file())?;
@@ -247,6 +247,9 @@ impl Machine {
         };
         let ledger = self.ledger_over(storage)?;
         ledger.set_account_index(true);
+        if let Some(maintenance) = &mut maintenance {
+            maintenance.obey_guards_of(&ledger);
+        }
         Ok(Process {
             ledger,
             votes,
@@ -280,7 +283,7 @@ impl Machine {
 /// The rows that every holder of a chain has. The state's hash is stored with whichever block finds it finished.
 pub(super) fn of_chain(mut rows: Rows) -> Rows {
     rows.retain(|(column, key), _| match column {
-        Column::Changes | Column::Votes => false,
+        Column::Changes | Column::Votes | Column::References | Column::Obsolete => false,
         Column::Meta => !key.starts_with(b"own/") && key != b"state-hash",
         _ => true,
     });

@@ -64,7 +64,7 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
     let (_, origin) = in_memory(genesis.state, genesis.snapshot_interval);
     let staging = Staging::new(origin, storage.clone(), base);
     staging.put_chunks(chunks)?;
-    for hash in staging.named_values(&[]).collect::<Result<Vec<_>, _>>()? {
+    for hash in staging.named_values().collect::<Result<Vec<_>, _>>()? {
         staging.put_values(&[hash], &[source.state_latest().code(&hash).unwrap()])?;
     }
     staging.put_blocks(old_blocks(source, source.genesis().first_needed_with(base), base))?;
