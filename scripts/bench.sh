@@ -27,7 +27,7 @@ node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=alt
 features=
 case $part in
   pauses) pauses "${@:2}" ;;
-  throughput | latency | idle | memory | restart | backups | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
+  throughput | latency | idle | memory | disk | restart | backups | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
   stores) needs=(npm postgres mongodb) measured=("$node" "$bench") drivers=("$cli") features=mongodb ;;
   peers) needs=(npm peers) measured=("$node" "$bench") drivers=("$cli") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;

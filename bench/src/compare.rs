@@ -97,16 +97,19 @@ const fn order(run: usize) -> [usize; 2] {
 async fn loads(groups: &mut [LoadedChain; 2], name: &str, options: &Options, requests: Requests) -> anyhow::Result<()> {
     let mut per_second = vec![[0.0; 2]; options.runs];
     let mut micros = per_second.clone();
+    let mut bytes = per_second.clone();
     for run in 0..options.runs {
         for side in order(run) {
             let measured = groups[side].measure(options, requests).await;
             let measured = measured.with_context(|| format!("{name}, {}", ["the base", "this build"][side]))?;
             per_second[run][side] = measured.per_second;
             micros[run][side] = measured.node_micros;
+            bytes[run][side] = measured.disk_bytes;
         }
     }
     show(&format!("{name}: transfers a second"), 0, &per_second)?;
-    show(&format!("{name}: us of CPU for each"), 0, &micros)
+    show(&format!("{name}: us of CPU for each"), 0, &micros)?;
+    show(&format!("{name}: bytes on disk"), 0, &bytes)
 }
 
 fn show(what: &str, decimals: usize, pairs: &[[f64; 2]]) -> anyhow::Result<()> {
@@ -118,12 +121,12 @@ fn show(what: &str, decimals: usize, pairs: &[[f64; 2]]) -> anyhow::Result<()> {
 fn summary(decimals: usize, pairs: &[[f64; 2]]) -> Option<String> {
     let median = |side: usize| report::median(&pairs.iter().map(|pair| pair[side]).collect::<Vec<_>>());
     let ratios: Vec<f64> = pairs.iter().map(|[base, own]| own / base).collect();
-    let [least, middle, most] = [0.0, 0.5, 1.0].map(|part| report::quantile(&ratios, part));
+    let [least, most] = [0.0, 1.0].map(|part| report::quantile(&ratios, part));
     Some(format!(
         "base {:.decimals$}, this build {:.decimals$}: {:.2} times ({:.2} to {:.2})",
         median(0)?,
         median(1)?,
-        middle?,
+        report::median(&ratios)?,
         least?,
         most?
     ))

@@ -6,6 +6,7 @@
 //! sealers     a group of a hundred sealers
 //! latency     time to receipt at half that load        idle   of one transaction on an idle group
 //! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
+//! disk        bytes that a transfer takes, in small and in full blocks
 //! backups     the cost of continuous backups in throughput, and the time of a restore
 //! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
@@ -27,6 +28,7 @@ mod chain;
 mod channel;
 mod compare;
 mod crypto;
+mod disk;
 mod fill;
 mod gas;
 mod idle;
@@ -73,10 +75,12 @@ enum Part {
     Sealers(sealers::Settings),
     /// Time to receipt at half the throughput
     Latency,
-    /// Time to receipt of a single transaction on an idle group
+    /// Time to receipt on an idle group, of single transactions and of one after another
     Idle(HsmOption),
     /// Memory of a node with two idle groups; memory, disk and processor time of each further one
     Memory,
+    /// Bytes that a transfer takes on disk after compaction, in blocks of several sizes
+    Disk,
     /// Restart of a node with many transactions
     Restart,
     /// The cost of continuous backups in throughput, and the time to restore a large ledger
@@ -116,6 +120,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Latency => latency::run(&options, None).await,
         Part::Idle(hsm) => idle::run(&options, hsm).await,
         Part::Memory => memory::run(&options).await,
+        Part::Disk => disk::run(&options).await,
         Part::Restart => restart::run(&options).await,
         Part::Backups(settings) => backups::run(&options, settings).await,
         Part::Editions => throughput::editions(&options).await,
@@ -137,6 +142,7 @@ async fn all(options: &Options) -> anyhow::Result<()> {
     latency::run(options, Some(ours.per_second)).await?;
     idle::run(options, HsmOption::default()).await?;
     memory::run(options).await?;
+    disk::run(options).await?;
     restart::run(options).await?;
     throughput::editions(options).await?;
     crypto::run(options)?;

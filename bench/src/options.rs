@@ -26,7 +26,7 @@ pub(crate) struct Options {
     #[arg(long, global = true, default_value_t = 100)]
     pub(crate) batch: usize,
     /// Accounts that send, each in the order of its nonces
-    #[arg(long, global = true, default_value_t = 200)]
+    #[arg(long, global = true, default_value_t = 4000)]
     pub(crate) accounts: usize,
     /// Storage slots that the token has before the load of throughput, editions and compare
     #[arg(long, global = true, default_value_t = 5_000_000)]
@@ -34,6 +34,9 @@ pub(crate) struct Options {
     /// The receivers of the transfers in throughput and editions
     #[arg(long, global = true, value_enum, default_value_t = Payees::New)]
     pub(crate) payees: Payees,
+    /// The transfers after which a load ends, instead of after --seconds; in `throughput` of the standard edition, 1000000 unless it is 0
+    #[arg(long, global = true)]
+    pub(crate) transfers: Option<u64>,
     /// Transfers a second to sign for the throughput run; more than the group takes
     #[arg(long, global = true, default_value_t = 8000)]
     pub(crate) offered: u64,
@@ -58,7 +61,16 @@ impl Options {
 
     /// Transfers that each account signs before a load, so that they outlast it.
     pub(crate) fn transfers_per_account(&self) -> u64 {
-        (self.offered * (self.seconds + load::WARM_UP.as_secs())).div_ceil(self.accounts as u64)
+        let measured = match self.transfers_of_load() {
+            Some(transfers) => transfers + 2 * load::UNDER_WAY_MAX,
+            None => self.offered * self.seconds,
+        };
+        (measured + self.offered * load::WARM_UP.as_secs()).div_ceil(self.accounts as u64)
+    }
+
+    /// Returns the number of transfers after which a load ends, or `None` if it ends after a time.
+    pub(crate) fn transfers_of_load(&self) -> Option<u64> {
+        self.transfers.filter(|transfers| *transfers > 0)
     }
 
     /// The options that show a load's figures again.
@@ -76,8 +88,9 @@ impl Options {
         let edition = edition.as_str().to_lowercase();
         let payees = format!("{:?}", self.payees).to_lowercase();
         let contract = if self.dag_transfer { " --dag-transfer" } else { "" };
+        let transfers = self.transfers.unwrap_or(0);
         format!(
-            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}{contract}"
+            "--edition {edition} --seconds {seconds} --transfers {transfers} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}{contract}"
         )
     }
 }

@@ -62,15 +62,39 @@ pub(crate) fn machine() -> anyhow::Result<()> {
     line("node        TLS 1.3 between nodes, synced writes")
 }
 
-/// The middle value; of an even count the lower of the two.
-pub(crate) fn median<T: PartialOrd + Copy>(values: &[T]) -> Option<T> {
-    quantile(values, 0.5)
+/// A measured value of which two can be averaged.
+pub(crate) trait Sample: PartialOrd + Copy {
+    fn mean(self, other: Self) -> Self;
+}
+
+impl Sample for f64 {
+    fn mean(self, other: Self) -> Self {
+        self.midpoint(other)
+    }
+}
+
+impl Sample for Duration {
+    fn mean(self, other: Self) -> Self {
+        (self + other) / 2
+    }
+}
+
+/// Returns the middle value, or the mean of the two middle values of an even count.
+pub(crate) fn median<T: Sample>(values: &[T]) -> Option<T> {
+    let sorted = sorted(values);
+    let lower = sorted.get(sorted.len().checked_sub(1)? / 2)?;
+    Some(lower.mean(sorted[sorted.len() / 2]))
+}
+
+fn sorted<T: PartialOrd + Copy>(values: &[T]) -> Vec<T> {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(|a, b| a.partial_cmp(b).unwrap_or(std::cmp::Ordering::Equal));
+    sorted
 }
 
 /// The value below which this part of all lies.
 pub(crate) fn quantile<T: PartialOrd + Copy>(values: &[T], part: f64) -> Option<T> {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(|a, b| a.partial_cmp(b).unwrap_or(std::cmp::Ordering::Equal));
+    let sorted = sorted(values);
     let last = sorted.len().checked_sub(1)?;
     sorted.get((last as f64 * part).floor() as usize).copied()
 }
@@ -97,11 +121,12 @@ mod tests {
 
     #[test]
     fn quantiles_are_of_the_sorted_values() {
-        let values = [5, 1, 4, 2, 3];
+        let values = [5.0, 1.0, 4.0, 2.0, 3.0];
         assert_eq!(
             (median(&values), quantile(&values, 0.99), quantile(&values, 1.0)),
-            (Some(3), Some(4), Some(5))
+            (Some(3.0), Some(4.0), Some(5.0))
         );
-        assert_eq!(median::<u64>(&[]), None);
+        assert_eq!(median(&[4.0, 1.0]), Some(2.5));
+        assert_eq!(median::<f64>(&[]), None);
     }
 }

@@ -12,6 +12,8 @@ use crate::workload::{LoadedChain, Requests, Run};
 /// In transactions per second.
 const TARGET: &str = "at least 3000";
 const DAG_TARGET: &str = "at least 6000";
+/// The default length of a load. It spans several compactions, each of which would decide a short run.
+const TRANSFERS: u64 = 1_000_000;
 
 /// The group of the part `throughput`.
 #[derive(Clone, Copy, Debug, Args)]
@@ -88,6 +90,12 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
 
 /// The same on another group.
 pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::Result<Figures> {
+    // The SM edition's transactions have FISCO's format, and would expire during a long load.
+    let default = (options.edition == Edition::Standard).then_some(TRANSFERS);
+    let options = &Options {
+        transfers: options.transfers.or(default),
+        ..options.clone()
+    };
     let target = tempfile::tempdir()?;
     let mut manifests = settings.manifests(options.edition);
     manifests.hsm = settings.hsm.token()?;
@@ -143,6 +151,7 @@ const PART_OF_STANDARD: &str = "at least 90 %";
 pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
     let of = |edition| Options {
         edition,
+        transfers: options.transfers.or(Some(0)),
         ..options.clone()
     };
     let standard = run(&of(Edition::Standard)).await?;
@@ -165,6 +174,15 @@ fn show(part: &str, target: &str, runs: &[Run]) -> anyhow::Result<Figures> {
     let per_second = of(|run| run.per_second);
     let node_micros = of(|run| run.node_micros);
     report::figure(part, "transfers included a second", &format!("{per_second:.0}"), target)?;
+    if let Some(slowest) = runs.iter().filter_map(|run| run.slowest_per_second).reduce(f64::min) {
+        report::figure(part, "the same in the slowest 10 s", &format!("{slowest:.0}"), "")?;
+    }
+    report::figure(
+        part,
+        "bytes on disk for a transfer",
+        &format!("{:.0}", of(|run| run.disk_bytes)),
+        "",
+    )?;
     report::figure(
         part,
         "transfers in a block",

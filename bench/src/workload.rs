@@ -15,6 +15,9 @@ use crate::token;
 
 /// The number of connections to each node that send one request for each transaction. Each waits for its answer.
 const SINGLE_CONNECTIONS: usize = 10;
+/// The length of the intervals into which a load is divided to find its slowest part.
+const WINDOW: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_millis(100);
 
 /// The way in which the client sends its transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +34,11 @@ pub(crate) enum Requests {
 #[derive(Clone, Debug)]
 pub(crate) struct Run {
     pub(crate) per_second: f64,
+    /// The transfers a second in the slowest [`WINDOW`], or `None` if the load was shorter.
+    pub(crate) slowest_per_second: Option<f64>,
     pub(crate) per_block: f64,
+    /// The growth of one sealer's data folder for each transfer, including rows that wait for a compaction.
+    pub(crate) disk_bytes: f64,
     pub(crate) client_cores: f64,
     pub(crate) node_micros: f64,
     pub(crate) threads: BTreeMap<String, f64>,
@@ -68,6 +75,8 @@ impl LoadedChain {
             Requests::Channel => bodies_as(channel::frames, &signed, accounts.len(), nodes, options.batch),
         };
         drop(signed);
+        let sealer = chain.members.first().context("a node")?;
+        let bytes_before = sealer.disk_bytes()?;
         let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;
         let senders = match requests {
             Requests::Channel => Senders::start_on_channel(queues, chain).await?,
@@ -76,16 +85,20 @@ impl LoadedChain {
         load::until(Instant::now() + WARM_UP).await;
 
         let before = Snapshot::take(chain, &counter).await?;
-        load::until(before.at + options.duration()).await;
+        let slowest_per_second = sustain(options, &counter, &before).await?;
         let after = Snapshot::take(chain, &counter).await?;
         ensure!(
             !senders.is_done(),
             "everything was sent before the time was over: raise --offered"
         );
         let refused = senders.stop().await?;
-        counter.stop().await?;
         chain.settle().await?;
-        Ok(difference(&before, &after, refused))
+        let included = counter.stop().await?;
+        Ok(Run {
+            slowest_per_second,
+            disk_bytes: (sealer.disk_bytes()? as f64 - bytes_before as f64) / included.max(1) as f64,
+            ..difference(&before, &after, refused)
+        })
     }
 
     /// Returns the accounts, and for each the first of `count` unused nonces.
@@ -106,6 +119,28 @@ impl LoadedChain {
         let accounts = self.chain.accounts.iter().map(|it| it.at(height + LIMIT_AHEAD));
         Ok((accounts.collect(), nonces))
     }
+}
+
+/// Waits until the load that is measured from `start` has its length. Returns the transfers a second in its slowest window.
+async fn sustain(options: &Options, counter: &Counter, start: &Snapshot) -> anyhow::Result<Option<f64>> {
+    let is_over = || match options.transfers_of_load() {
+        Some(transfers) => counter.included() - start.included >= transfers,
+        None => start.at.elapsed() >= options.duration(),
+    };
+    let mut rates = Vec::new();
+    let (mut began, mut included) = (start.at, start.included);
+    while !is_over() {
+        tokio::time::sleep(POLL).await;
+        if began.elapsed() >= WINDOW {
+            rates.push((counter.included() - included) as f64 / began.elapsed().as_secs_f64());
+            (began, included) = (Instant::now(), counter.included());
+            ensure!(
+                !rates.ends_with(&[0.0; 6]),
+                "the group has included no transfer for a minute"
+            );
+        }
+    }
+    Ok(rates.into_iter().reduce(f64::min))
 }
 
 /// Clocks and counters at one moment.
@@ -177,6 +212,8 @@ fn difference(before: &Snapshot, after: &Snapshot, refused: u64) -> Run {
     };
     Run {
         per_second: included / seconds,
+        slowest_per_second: None,
+        disk_bytes: 0.0,
         per_block: included / ((after.blocks - before.blocks) as f64).max(1.0),
         client_cores: (after.client - before.client).as_secs_f64() / seconds,
         node_micros: micros((after.nodes - before.nodes).as_secs_f64()),
