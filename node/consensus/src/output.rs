@@ -53,6 +53,8 @@ pub enum Refusal {
     /// The proposal's time is more than 15 s ahead of this node's clock or, in Aura, it skips time slots that are not
     /// over.
     TooFarInTheFuture,
+    /// The time of the proposal's new block is more than an hour behind this node's clock.
+    TooFarInThePast,
     /// The message is more than two heights ahead, or its Raft term exceeds the limit for this height, so it is
     /// dropped. This suggests that this node is behind, and does not prove misbehaviour.
     TooFarAhead,
@@ -67,6 +69,7 @@ impl Refusal {
             Self::Unjustified => "unjustified",
             Self::WrongParent => "wrong_parent",
             Self::TooFarInTheFuture => "too_far_in_the_future",
+            Self::TooFarInThePast => "too_far_in_the_past",
             Self::TooFarAhead => "too_far_ahead",
         }
     }

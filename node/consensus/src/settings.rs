@@ -21,6 +21,8 @@ pub struct Settings {
     pub resend_ms: u64,
     /// How far ahead of this node's clock a proposal's time may be, in milliseconds.
     pub ahead_ms_max: u64,
+    /// How far behind this node's clock a new block's time may be, in milliseconds. Raft trusts its leader, and ignores this.
+    pub behind_ms_max: u64,
     /// Aura's fixed time slots, from the genesis; `None` for other protocols. When set, it replaces `seal_pause_ms`.
     pub steps: Option<Steps>,
 }
@@ -36,6 +38,7 @@ impl Default for Settings {
             block_burst: 0,
             resend_ms: 1_000,
             ahead_ms_max: 15_000,
+            behind_ms_max: 3_600_000,
             steps: None,
         }
     }

@@ -251,9 +251,11 @@ impl Pause {
 ///
 /// A node that may not vote, because it may have lost votes, sends at most empty transactions, which advance the chain
 /// to the height where it may vote again. The result is `None` while that height is unknown. A node also sends no
-/// attestation if its clock is so far behind that it would reject the others' blocks as being from the future.
+/// attestation if its clock is so far off that it would reject the others' blocks because of their time.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
-    let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
+    let limits = Settings::default();
+    let accepts_timestamps =
+        (-limits.behind_ms_max.cast_signed()..=limits.ahead_ms_max.cast_signed()).contains(&behind_ms);
     match consensus
         .abstaining_through
         .filter(|through| *through >= consensus.height)
@@ -319,14 +321,15 @@ mod tests {
     }
 
     #[test]
-    fn node_sends_no_proof_when_its_clock_is_behind() {
+    fn node_sends_no_proof_when_its_clock_makes_it_refuse_blocks() {
         for (behind_ms, submission) in [
             (15_000, Some(Submission::Proof)),
             (15_001, None),
             (300_000, None),
             (i64::MAX, None),
-            // A node with a fast clock has its own blocks rejected but still votes for the others'.
-            (-300_000, Some(Submission::Proof)),
+            // A node with a fast clock has its own blocks rejected but still votes for the others', up to an hour.
+            (-3_600_000, Some(Submission::Proof)),
+            (-3_600_001, None),
         ] {
             for sealing in [false, true] {
                 assert_eq!(

@@ -267,6 +267,9 @@ impl Pbft {
             None
         } else if proposal.candidate.unix_ms > self.latest_block_ms(proposal.view) {
             Some(Refusal::TooFarInTheFuture)
+        } else if proposal.candidate.unix_ms < self.now.unix_ms.saturating_sub(self.settings.behind_ms_max) {
+            // In an idle group, one leader could otherwise execute a transaction as of days ago, before a link or a deal expired.
+            Some(Refusal::TooFarInThePast)
         } else {
             self.off_schedule(proposal)
         }

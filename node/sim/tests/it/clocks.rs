@@ -1,4 +1,4 @@
-//! Scripted runs in which clocks are far ahead.
+//! Scripted runs in which clocks are far off.
 
 use althing_replica::task::TaskKind;
 use althing_sim::Setup;
@@ -82,4 +82,22 @@ fn one_fast_clock_does_not_move_the_time_of_a_raft_group_that_needs_its_sealer()
         assert!(group.head_age_ms(1 - fast) >= 0, "{sealers} sealers");
         assert_eq!(group.violation(), None);
     }
+}
+
+/// Contracts judge deadlines by the block's time, and so does the expiry of a link.
+#[test]
+fn leader_of_an_idle_group_cannot_backdate_its_block() {
+    let mut group = Setup::new(Pbft, 4).start();
+    group.submit(0, &[100]);
+    group.run(5_000);
+    let leader = group.leader(0).unwrap();
+    let others = Vec::from_iter((0..4).filter(|node| *node != leader));
+    // A month passes for everybody but the next leader.
+    others.iter().for_each(|node| group.set_clock_off(*node, MONTH_MS));
+    let before = group.heights()[others[0]];
+    group.submit(leader, &[100]);
+    group.run(20_000);
+    let header = group.replica(others[0]).ledger().header(before + 1).unwrap().unwrap();
+    assert!(group.clock(others[0]).unix_ms() - header.section.unix_ms <= 20_000);
+    assert_eq!(group.violation(), None);
 }

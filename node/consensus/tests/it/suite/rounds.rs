@@ -57,9 +57,15 @@ fn group_halts_when_certified_block_executes_differently() {
 }
 
 #[test]
-fn voter_refuses_time_only_when_over_15_s_ahead() {
+fn voter_refuses_time_over_15_s_ahead_or_an_hour_behind() {
     let now = UNIX_MS + 1_000;
-    for (unix_ms, taken) in [(now + 15_001, false), (now + 15_000, true), (1, true)] {
+    for (unix_ms, taken) in [
+        (now + 15_001, false),
+        (now + 15_000, true),
+        (now - 3_600_000, true),
+        (now - 3_600_001, false),
+        (1, false),
+    ] {
         let mut harness = Harness::follower(4, 1);
         let candidate = block(1, GENESIS, unix_ms, 1);
         let proposal = harness.proposal(0, &candidate, vec![], None);
