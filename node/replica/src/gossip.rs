@@ -9,7 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_consensus::To;
-use althing_replication::gossip::{Carried, Frame, Gossip, GossipEvent, GossipHost, GossipOutput, Wanted};
+use althing_replication::gossip::{
+    BACKLOG_BLOCKS, Carried, Frame, Gossip, GossipEvent, GossipHost, GossipOutput, Wanted,
+};
 use althing_types::{B256, Bytes, NodeId, RecoveredTransaction, SealerSet};
 use rayon::ThreadPool;
 use tracing::warn;
@@ -27,9 +29,11 @@ const ROUND_COST_MAX: usize = 2_048;
 const SINGLE_COST: usize = 8;
 /// The number of a message's bytes that cost 1, for decoding and hashing them.
 const BYTES_OF_COST: usize = 1_024;
-/// The pause between rounds while the pool holds more than the next two blocks. Most transactions would wait there
-/// anyway, and larger batches cost less.
+/// The pause between rounds for every [`BACKLOG_BLOCKS`] in the pool. Most transactions would wait there anyway, and larger
+/// batches cost less.
 const BACKLOG_PAUSE_MS: u64 = 100;
+/// How many of those pauses can add up. They also delay a client that has no part in the backlog.
+const BACKLOG_PAUSES_MAX: usize = 2;
 /// The number of transactions that are inserted under one lock of the pool.
 const INSERTED_AT_ONCE: usize = 64;
 
@@ -165,9 +169,9 @@ impl GossipTask {
         }
         costs.iter().for_each(|(peer, cost)| inbox.charge(peer, *cost));
 
-        let block = context.active_config.config().transactions as usize;
-        if self.round_cost < ROUND_COST_MAX && context.pool.size().executable > 2 * block {
-            self.next_round_ms = context.clock.monotonic_ms() + BACKLOG_PAUSE_MS;
+        if self.round_cost < ROUND_COST_MAX {
+            let pauses = (context.waiting_blocks() / BACKLOG_BLOCKS).min(BACKLOG_PAUSES_MAX);
+            self.next_round_ms = context.clock.monotonic_ms() + BACKLOG_PAUSE_MS * pauses as u64;
         }
     }
 
@@ -289,6 +293,11 @@ impl GossipHost for Context {
 
     fn is_pool_empty(&self) -> bool {
         self.pool.size().bytes == 0
+    }
+
+    fn waiting_blocks(&self) -> usize {
+        let block = self.active_config.config().transactions as usize;
+        self.pool.size().executable / block.max(1)
     }
 
     fn waiting(&self, limit: usize, is_due: &dyn Fn(bool, u64) -> bool) -> Vec<B256> {

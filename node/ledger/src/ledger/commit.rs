@@ -133,6 +133,7 @@ pub(super) fn write_block(
     log_index::write(batch, salt, head.height, &receipts);
     let mut first_log_index = 0;
     let mut stored = Vec::with_capacity(receipts.len());
+    let mut positions = Vec::with_capacity(receipts.len());
     for (index, (receipt, transaction)) in receipts.into_iter().zip(&block.transactions).enumerate() {
         let position = keys::position(head.height, index as u32);
         let logs = receipt.logs.len() as u64;
@@ -144,9 +145,14 @@ pub(super) fn write_block(
         let encoded = receipt.encode();
         bytes += encoded.len();
         batch.put(Column::Receipts, position, encoded);
-        batch.put(Column::Transactions, transaction.hash().as_slice(), position);
+        positions.push((transaction.hash(), position));
         stored.push(receipt);
         first_log_index += logs;
+    }
+    // RocksDB inserts ascending keys faster.
+    positions.sort_unstable();
+    for (hash, position) in positions {
+        batch.put(Column::Transactions, hash.as_slice(), position);
     }
     let block = Arc::new(StoredBlock {
         hash: head.hash,

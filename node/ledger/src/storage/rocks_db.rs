@@ -20,6 +20,10 @@ const ARENA_BLOCK_BYTES: usize = 64 << 10;
 const BLOCK_BYTES: usize = 8 << 10;
 /// Bits of Bloom filter per key: about 1 % of absent keys cost a read.
 const BLOOM_BITS: f64 = 10.0;
+/// The size of a write buffer's Bloom filter, relative to that buffer. A row takes about 100 bytes there, and so gets 8 bits.
+const MEMTABLE_BLOOM_SHARE: f64 = 0.01;
+/// About how many bytes a write batch of RocksDB needs for a row, apart from its key and value.
+const ROW_OVERHEAD_BYTES: usize = 8;
 /// The maximum number of files that one group's database keeps open.
 const OPEN_FILES: i32 = 256;
 /// The size in bytes of the write-ahead log above which `reclaim` also flushes all column families. Flushing every time
@@ -204,7 +208,16 @@ fn family_options(family: Family, shared: &RocksDb) -> Options {
     }
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);
-    options.set_write_buffer_size(shared.write_buffers_bytes / 4);
+    let buffer_bytes = shared.write_buffers_bytes / 4;
+    options.set_write_buffer_size(buffer_bytes);
+    // Four flushed buffers are merged into the base level, all of which is rewritten if their keys are scattered. RocksDB's
+    // default of 256 MiB suits only the largest buffers.
+    options.set_max_bytes_for_level_base(4 * buffer_bytes as u64);
+    options.set_target_file_size_base(2 * buffer_bytes as u64);
+    if matches!(family, Family::State) {
+        options.set_memtable_whole_key_filtering(true);
+        options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_SHARE);
+    }
     options.set_max_write_buffer_number(2);
     options.set_arena_block_size(ARENA_BLOCK_BYTES);
     options.set_level_compaction_dynamic_level_bytes(true);
@@ -255,13 +268,18 @@ impl Storage for Database {
     }
 
     fn write(&self, batch: Batch) -> Result<(), StorageError> {
-        let mut writes = WriteBatch::default();
+        let sizes = batch.operations.iter();
+        let sizes = sizes.map(|it| ROW_OVERHEAD_BYTES + it.key.len() + it.value.as_ref().map_or(0, Vec::len));
+        let mut writes = WriteBatch::with_capacity_bytes(sizes.sum());
+        let mut key = Vec::new();
         for operation in &batch.operations {
             let handle = self.handle(operation.column)?;
-            let key = stored_key(operation.column, &operation.key);
+            key.clear();
+            key.push(operation.column.place().1);
+            key.extend_from_slice(&operation.key);
             match &operation.value {
-                Some(value) => writes.put_cf(handle, key, value),
-                None => writes.delete_cf(handle, key),
+                Some(value) => writes.put_cf(handle, &key, value),
+                None => writes.delete_cf(handle, &key),
             }
         }
         let mut options = WriteOptions::default();

@@ -24,6 +24,9 @@ pub trait GossipHost {
 
     fn is_pool_empty(&self) -> bool;
 
+    /// Returns how many whole blocks the executable transactions in the pool would fill, by their number.
+    fn waiting_blocks(&self) -> usize;
+
     /// Returns the hashes of the first `limit` executable transactions in the pool that `is_due` accepts. Its arguments
     /// are whether the transaction was submitted to this node, and its age in milliseconds.
     fn waiting(&self, limit: usize, is_due: &dyn Fn(bool, u64) -> bool) -> Vec<B256>;

@@ -17,6 +17,8 @@ use crate::throttle::{Throttle, ThrottledQueue};
 const PUSH_MS: u64 = 20;
 /// The number of pushes that may follow each other without that interval, so that a quiet group adds no delay.
 const PUSHES_AT_ONCE: u64 = 8;
+/// The number of full blocks in the pool from which the group has a backlog.
+pub const BACKLOG_BLOCKS: usize = 2;
 /// The interval at which the hashes of pending transactions are announced to peers.
 const ANNOUNCE_MS: u64 = 2_000;
 /// The age at which a transaction of this node's clients is announced, in case a peer missed it.
@@ -191,7 +193,8 @@ impl Gossip {
         if transactions.is_empty() {
             return;
         }
-        if transactions.len() < self.hinted_min {
+        // During a backlog, the receivers collect many small frames before they verify them.
+        if transactions.len() < self.hinted_min && host.waiting_blocks() < BACKLOG_BLOCKS {
             drop_hints(&mut transactions);
         }
         let members = host.members();
@@ -327,6 +330,8 @@ mod tests {
 
     /// The height at which the line to node 4 is congested.
     const CONGESTED: u64 = 99;
+    /// The height at which the pool holds several blocks.
+    const OVERLOADED: u64 = 98;
 
     fn node(byte: u8) -> NodeId {
         NodeId::new([byte; 64])
@@ -350,6 +355,9 @@ mod tests {
         }
         fn is_pool_empty(&self) -> bool {
             false
+        }
+        fn waiting_blocks(&self) -> usize {
+            usize::from(self.0 == OVERLOADED) * BACKLOG_BLOCKS
         }
         fn waiting(&self, _: usize, _: &dyn Fn(bool, u64) -> bool) -> Vec<B256> {
             vec![B256::ZERO]
@@ -403,6 +411,8 @@ mod tests {
     fn hints_are_left_out_for_a_congested_peer_and_for_few_transactions() {
         let few = pushed(Gossip::new(node(2), 8).step(0, &Backlog(1), submitted()));
         assert!(few[0].1[0].hint.is_empty());
+        let few_of_many = pushed(Gossip::new(node(2), 8).step(0, &Backlog(OVERLOADED), submitted()));
+        assert!(!few_of_many[0].1[0].hint.is_empty());
         let frames = pushed(Gossip::new(node(2), 4).step(0, &Backlog(CONGESTED), submitted()));
         let hints: Vec<_> = frames.iter().map(|(to, all)| (*to, all[0].hint.len())).collect();
         assert_eq!(

@@ -12,5 +12,5 @@ mod wire;
 pub use clients::{CLIENTS_OF_PEER, FORWARDED_FROM};
 pub use host::GossipHost;
 pub(crate) use machine::OWN_AFTER_MS;
-pub use machine::{Gossip, GossipEvent, GossipOutput};
+pub use machine::{BACKLOG_BLOCKS, Gossip, GossipEvent, GossipOutput};
 pub use wire::{Carried, ClientBatch, Frame, Wanted, decode, decode_hashes};

@@ -244,6 +244,28 @@ fn snapshot_does_not_replace_a_ledger_that_has_passed_it() {
 }
 
 #[test]
+fn join_goes_on_while_one_block_takes_over_three_minutes() {
+    let mut scenario = Setup {
+        snapshot_interval: 10,
+        observers: 1,
+        ..Setup::new(Pbft, 1)
+    }
+    .start();
+    scenario.lose_ledger(1);
+    commit(&mut scenario, 0, &[DOCUMENT; 8]);
+    (2..=24).for_each(|_| commit(&mut scenario, 0, &[SMALL]));
+    let line = Line {
+        bytes_per_ms: 20,
+        delay_ms: 25,
+    };
+    scenario.set_line(1, line);
+    scenario.start(1);
+    scenario.run(900_000);
+    assert_eq!(scenario.counts().snapshot_joins, 1);
+    assert_eq!((scenario.heights(), scenario.violation()), (vec![24, 24], None));
+}
+
+#[test]
 fn idle_group_makes_no_block_and_keeps_its_view_for_ten_minutes() {
     let mut scenario = Setup::new(Pbft, 4).start();
     scenario.run(600_000);
