@@ -43,7 +43,7 @@ impl Answers {
             .0
             .iter()
             .enumerate()
-            .filter(|(_, (_, response))| !response.as_ref().is_some_and(is_final));
+            .filter(|(_, ((method, _), response))| !response.as_ref().is_some_and(|it| is_final(method, it)));
         let batch: Vec<_> = open
             .map(|(id, ((method, params), _))| jsonrpc::request_with_id(id, method, params))
             .collect();
@@ -57,9 +57,9 @@ impl Answers {
             "the node refuses: {}",
             responses["error"]["message"]
         );
-        for (id, (_, best)) in self.0.iter_mut().enumerate() {
+        for (id, ((method, _), best)) in self.0.iter_mut().enumerate() {
             if let Ok(response) = jsonrpc::find(&responses, id)
-                && (best.is_none() || is_final(response))
+                && (best.is_none() || is_final(method, response))
             {
                 *best = Some(response.clone());
             }
@@ -79,9 +79,12 @@ impl Answers {
 
 /// Returns whether a response is definitive. It is not if the node lacks the requested history or the method, since
 /// another node may have it.
-fn is_final(response: &Value) -> bool {
-    jsonrpc::error(response)
-        .is_none_or(|error| !is_missing_history(&error) && error.code != i64::from(METHOD_NOT_FOUND))
+fn is_final(method: &str, response: &Value) -> bool {
+    // This method does not tell a pruned transaction from an unknown one.
+    let may_be_pruned = method == "eth_getTransactionReceipt" && response.get("result") == Some(&Value::Null);
+    !may_be_pruned
+        && jsonrpc::error(response)
+            .is_none_or(|error| !is_missing_history(&error) && error.code != i64::from(METHOD_NOT_FOUND))
 }
 
 #[cfg(test)]
@@ -92,6 +95,15 @@ mod tests {
 
     fn error(id: u64, code: i64, data: Option<&str>) -> Value {
         json!({"id": id, "error": {"code": code, "message": format!("error {code}"), "data": data}})
+    }
+
+    #[test]
+    fn receipt_that_one_node_may_have_pruned_is_requested_from_the_next() {
+        let mut answers = Answers::new(vec![("eth_getTransactionReceipt", json!([]))]);
+        answers.accept(json!([{"id": 0, "result": null}])).unwrap();
+        assert!(answers.open_requests().is_some());
+        answers.accept(json!([{"id": 0, "result": 7}])).unwrap();
+        assert_eq!(answers.take::<u64>().unwrap(), 7);
     }
 
     #[test]

@@ -424,6 +424,10 @@ impl GroupBackend for GroupRpc {
         self.group.pool().get(hash)
     }
 
+    fn pending_with_nonce(&self, sender: &Address, nonce: u64) -> Option<RecoveredTransaction> {
+        self.group.pool().with(|pool| pool.with_nonce(sender, nonce).cloned())
+    }
+
     fn dropped(&self, hash: &B256) -> Option<Dropped> {
         self.group.pool().with(|pool| pool.dropped(hash))
     }

@@ -73,7 +73,12 @@ fn check_pruned_answers(pruned: &Running, first: u64, old: &Value, keeper: &Fold
         json!([{"before": {"blockNumber": "0x2", "transactionIndex": "0x1"}}]),
     );
     for (method, params) in transaction_queries(old).into_iter().chain([list]) {
-        assert_refers_to(&pruned.ask(method, params), 4444, &first, keeper);
+        let answer = pruned.ask(method, params);
+        if method.starts_with("eth_") {
+            assert_eq!(answer.get("result"), Some(&Value::Null), "{method}: {answer}");
+        } else {
+            assert_refers_to(&answer, 4444, &first, keeper);
+        }
     }
     let offered = pruned.ask("eth_capabilities", json!([]));
     for part in ["blocks", "tx", "receipts", "logs"] {
@@ -86,6 +91,8 @@ fn check_pruned_answers(pruned: &Running, first: u64, old: &Value, keeper: &Fold
     account.nonce += 1;
     let waiting = account.send(Address::ZERO, vec![], 21_000).unwrap();
     assert!(pruned.ask("eth_getTransactionByHash", json!([waiting]))["result"].is_object());
+    let by_nonce = pruned.ask("eth_getTransactionBySenderAndNonce", json!([account.address(), "0x1"]));
+    assert_eq!(by_nonce["result"]["hash"], waiting);
     for (method, params) in [
         ("getTransactionReceipt", json!([1, waiting])),
         ("eth_getBlockByNumber", json!(["0xffffff", false])),
@@ -96,12 +103,35 @@ fn check_pruned_answers(pruned: &Running, first: u64, old: &Value, keeper: &Fold
     }
 }
 
+/// Checks that no nonce of `sender` looks unused. Its transaction `old` has the nonce 1, and is pruned.
+fn check_nonces(pruned: &Running, keeper: (&Running, &Folder), sender: Address, next: u64, old: &Value) {
+    let ask = |node: &Running, nonce: u64| {
+        node.ask(
+            "eth_getTransactionBySenderAndNonce",
+            json!([sender, format!("{nonce:#x}")]),
+        )
+    };
+    assert_refers_to(&ask(pruned, 1), 4444, "NonceUsed", keeper.1);
+    assert_eq!(ask(keeper.0, 1)["result"]["hash"], *old);
+    let mut found = 0;
+    for nonce in (0..next).rev().step_by(7) {
+        let answer = ask(pruned, nonce);
+        if answer["error"]["data"] != "NonceUsed" {
+            assert_eq!(number(&answer["result"]["nonce"]), nonce);
+            assert_eq!(answer, ask(keeper.0, nonce));
+            found += 1;
+        }
+    }
+    assert!(found >= 1_000 / 7, "{found}");
+    assert_eq!(ask(pruned, next).get("result"), Some(&Value::Null));
+}
+
 /// Waits until a node has fetched its old blocks. Meanwhile it must say that it is syncing, and must not deny the transaction `old`.
 fn watch_fetching(node: &Running, old: &Value) {
     node.until("without a retention it has all blocks again", |it| {
         let has_source = status(it)["past"]["keptBy"][0].is_string();
         let syncing = is_syncing(it);
-        let answer = it.ask("eth_getTransactionReceipt", json!([old]));
+        let answer = it.ask("getTransactionReceipt", json!([1, old]));
         assert_ne!(answer.get("result"), Some(&Value::Null));
         let is_done = status(it)["past"]["oldest"]["receipt"] == 1;
         assert!(is_done || !has_source || syncing == [true; 2], "{answer}");
@@ -189,6 +219,7 @@ mod long {
         });
         observer.until("it has all blocks", |it| status(it)["height"].as_u64() >= Some(height));
 
+        let (sender, next_nonce) = (account.address(), account.nonce);
         // A kill, which also ends the rest between two sweeps.
         drop(sealer);
         let mut sealer = start(&pruner);
@@ -211,6 +242,7 @@ mod long {
             assert!(error["error"]["code"] == code && names_keeper, "{error}");
         }
         check_pruned_answers(&sealer, first, &old, &keeper);
+        check_nonces(&sealer, (&observer, &keeper), sender, next_nonce, &old);
         let header = |running: &Running| running.ask("eth_getHeaderByNumber", json!(["0x2"]));
         assert_eq!(header(&sealer), header(&observer));
         let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);

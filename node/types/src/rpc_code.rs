@@ -48,6 +48,8 @@ pub const NOT_ON_ALLOWLIST: i32 = -40012;
 /// The cause, in an error's `data`, for state that the node does not have. It is shorter than a hex-encoded Solidity
 /// selector, so that no client mistakes it for revert data.
 pub const NO_STATE: &str = "NoState";
+/// The cause, in an error's `data`, for a nonce that is used although the node cannot show a transaction with it.
+pub const NONCE_USED: &str = "NonceUsed";
 /// The cause, in an error's `data`, for a block that the node does not have yet.
 pub const SYNCING: &str = "Syncing";
 /// The cause, in an error's `data`, for the results of a block that is at or above an unsettled fork.

@@ -108,6 +108,11 @@ impl Pool {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
     }
 
+    /// Returns the pending transaction in Ethereum's format with this sender and nonce, if any.
+    pub fn with_nonce(&self, sender: &Address, nonce: u64) -> Option<&RecoveredTransaction> {
+        Some(&self.senders.get(sender)?.waiting.get(&nonce)?.recovered)
+    }
+
     /// Returns the transaction whose hash begins with `prefix`, or `None` unless exactly one matches.
     pub fn only_with_prefix(&self, prefix: &[u8; 8]) -> Option<&Transaction> {
         let from = self.by_hash.range(B256::right_padding_from(prefix)..);

@@ -320,6 +320,8 @@ pub trait GroupBackend: Send + Sync {
     /// Returns the pooled transaction with this hash, if any. It is visible as soon as [`Self::submit`] has returned
     /// the hash. Must not block.
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
+    /// Returns the pooled transaction in Ethereum's format with this sender and nonce, if any. Must not block.
+    fn pending_with_nonce(&self, sender: &Address, nonce: u64) -> Option<RecoveredTransaction>;
     /// Returns why the pool dropped this transaction, if it did so recently. Must not block.
     fn dropped(&self, _hash: &B256) -> Option<Dropped> {
         None

@@ -2,6 +2,7 @@
 //! group.
 
 mod block;
+mod by_nonce;
 mod call;
 mod configuration;
 mod ethers;
@@ -80,6 +81,7 @@ pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("eth_getTransactionByHash", Read(transaction::by_hash)),
     ("eth_getTransactionByBlockHashAndIndex", Read(transaction::by_index)),
     ("eth_getTransactionByBlockNumberAndIndex", Read(transaction::by_index)),
+    ("eth_getTransactionBySenderAndNonce", Read(by_nonce::transaction)),
     ("eth_getRawTransactionByHash", Read(transaction::raw_by_hash)),
     (
         "eth_getRawTransactionByBlockHashAndIndex",

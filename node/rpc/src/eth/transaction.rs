@@ -7,7 +7,7 @@ use althing_types::{B256, Bytes, RecoveredTransaction};
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use crate::backend::Cancel;
+use crate::backend::{BackendError, Cancel};
 use crate::error::RpcError;
 use crate::eth::block::requested_block;
 use crate::eth::objects::{ReceiptObject, TransactionObject};
@@ -15,15 +15,22 @@ use crate::session::{Answer, Call, Session};
 use crate::types::Quantity;
 use crate::work::Params;
 
+/// Treats a hash that may belong to a pruned block as unknown, as Ethereum's nodes do. Libraries ask for transactions that were
+/// replaced or sent to another node, and give up at an error. A node that is fetching its old blocks is not in sync, and still fails.
+fn unknown_if_pruned<T>(found: Result<Option<T>, BackendError>) -> Result<Option<T>, BackendError> {
+    match found {
+        Err(BackendError::MaybeOlder { is_fetching: false, .. }) => Ok(None),
+        other => other,
+    }
+}
+
 /// Looks up the transaction whose hash is the first parameter. The location is `None` if it is still in the pool.
 fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<TransactionLocation>)>, RpcError> {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
     // The pool first: a transaction leaves it only after its block can be read.
     let pending = group.pending_transaction(&hash);
-    let mined = group
-        .transaction(&hash)?
-        .map(|mined| (mined.recovered, Some(mined.location)));
+    let mined = unknown_if_pruned(group.transaction(&hash))?.map(|mined| (mined.recovered, Some(mined.location)));
     Ok(mined.or_else(|| pending.map(|pending| (pending, None))))
 }
 
@@ -72,7 +79,7 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
-    let found = group.receipt(&hash)?;
+    let found = unknown_if_pruned(group.receipt(&hash))?;
     if found.is_none()
         && !call.session.may_cache()
         && let Some(reason) = group.dropped(&hash)

@@ -579,6 +579,11 @@ impl GroupBackend for MemoryGroup {
         self.read(|chain| chain.pool.iter().find(|t| t.transaction.hash() == *hash).cloned())
     }
 
+    fn pending_with_nonce(&self, sender: &Address, nonce: u64) -> Option<RecoveredTransaction> {
+        let is_it = |it: &&RecoveredTransaction| it.sender == *sender && it.transaction.nonce() == Some(nonce);
+        self.read(|chain| chain.pool.iter().find(is_it).cloned())
+    }
+
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError> {
         let state = self.account(address, 1)?.map_or(0, |account| account.nonce);
         Ok(state + self.read(|chain| chain.pool.len() as u64))
