@@ -57,7 +57,7 @@ cluster: ## Start a Kubernetes cluster on this machine, with the project's image
 cluster-down: ## Stop that cluster and delete its data
 	@if [ -x $(BIN)/althing-cluster ]; then $(BIN)/althing-cluster down; else echo 'nothing was built here, so nothing runs'; fi
 
-bench: ## Run the benchmarks of bench/README.md; PART=throughput|compare (with BASE=commit)|sealers|latency|idle|memory|disk|restart|backups|editions|crypto|peers|gas|select|parallel|attacks|wan|stores|scale|pauses
+bench: ## Run the benchmarks of bench/README.md; PART=throughput|compare (with BASE=commit)|sealers|latency|idle|memory|disk|restart|peers|gas|select|parallel|attacks|wan|stores|scale|pauses
 	@scripts/bench.sh $(or $(PART),all) $(BENCH_ARGS)
 
 screenshot: ## Take the pictures of the web console from the samples; their ports must be free

@@ -27,14 +27,13 @@ node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=alt
 features=
 case $part in
   pauses) pauses "${@:2}" ;;
-  throughput | latency | idle | memory | disk | restart | backups | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
+  throughput | latency | idle | memory | disk | restart | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
   stores) needs=(npm postgres mongodb) measured=("$node" "$bench") drivers=("$cli") features=mongodb ;;
   peers) needs=(npm peers) measured=("$node" "$bench") drivers=("$cli") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
   # These run the measured code inside althing-bench.
   gas | select | parallel) needs=() measured=("$bench") drivers=() ;;
-  crypto) needs=(sm-peers) measured=("$bench") drivers=() ;;
-  all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
+  all) needs=(npm peers) measured=("$node" "$bench") drivers=("$cli") ;;
   *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;
 esac
 [[ $* != *--hsm-ms* ]] || needs+=(softhsm) measured+=(althing-signer=althing-signer)
@@ -88,6 +87,3 @@ mkdir -p "$ALTHING_BIN"
 [ ${#drivers[@]} -eq 0 ] || step "development build of ${drivers[*]#*=}" build dev debug '' "${drivers[@]}"
 step "optimised build of ${measured[*]#*=}" build release release "$features" "${measured[@]}"
 "$ALTHING_BIN/althing-bench" "$@"
-case $part in
-  all | crypto) step 'handshake' cargo run --locked --release --package althing-sm-tls --example handshake_cost ;;
-esac

@@ -31,6 +31,9 @@ pub(crate) async fn run(options: &Options, hsm: HsmOption) -> anyhow::Result<()>
         let measured = measure(options, hsm).await;
         runs.push(measured.with_context(|| format!("idle, run {number}"))?);
     }
+    report::line(&format!(
+        "idle        each client sends {SAMPLES} transactions to a rested group, unless its row says otherwise"
+    ))?;
     for (row, (what, _)) in runs.first().into_iter().flatten().enumerate() {
         let median = report::median(&Vec::from_iter(runs.iter().map(|run| run[row].1)));
         report::figure("idle", what, &median.map(milliseconds).unwrap_or_default(), "")?;

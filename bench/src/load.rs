@@ -10,8 +10,6 @@ use anyhow::Context;
 use serde_json::json;
 use tokio::task::JoinHandle;
 
-use crate::chain::Chain;
-use crate::channel;
 use crate::token::Signed;
 
 /// Transactions that may be sent and not included yet; a pool holds far more.
@@ -33,19 +31,8 @@ pub(crate) struct Body {
 /// Cuts transactions, in sending order, into a queue of batches for each node. An account's transactions all go to one
 /// node, so that they arrive in the order of their nonces.
 pub(crate) fn bodies(signed: &[Signed], accounts: usize, nodes: usize, batch: usize) -> Vec<Vec<Body>> {
-    bodies_as(json_batch, signed, accounts, nodes, batch)
-}
-
-/// The same with another encoding of a batch.
-pub(crate) fn bodies_as(
-    encode: fn(&[&Signed]) -> Vec<u8>,
-    signed: &[Signed],
-    accounts: usize,
-    nodes: usize,
-    batch: usize,
-) -> Vec<Vec<Body>> {
     let body = |batch: &[&Signed]| Body {
-        bytes: encode(batch),
+        bytes: json_batch(batch),
         transactions: batch.len() as u64,
     };
     let of_node = |node: usize| -> Vec<&Signed> {
@@ -158,23 +145,6 @@ impl Senders {
                 refused: Arc::clone(&refused),
                 sent: Arc::clone(&sent),
                 included: Arc::clone(&counter.included),
-            };
-            tasks.push(tokio::spawn(sender.run(queue)));
-        }
-        Ok(Self { stop, refused, tasks })
-    }
-
-    /// The same over the channel, for bodies of [`channel::frames`].
-    pub(crate) async fn start_on_channel(queues: Vec<Vec<Body>>, chain: &Chain) -> anyhow::Result<Self> {
-        let stop = Arc::<AtomicBool>::default();
-        let refused = Arc::<AtomicU64>::default();
-        let mut tasks = Vec::new();
-        for (queue, node) in queues.into_iter().zip(&chain.members) {
-            let sender = channel::Sender {
-                stream: channel::connect(&chain.consortium, node).await?,
-                under_way_max: UNDER_WAY_MAX / chain.members.len() as u64,
-                stop: Arc::clone(&stop),
-                refused: Arc::clone(&refused),
             };
             tasks.push(tokio::spawn(sender.run(queue)));
         }

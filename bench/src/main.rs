@@ -7,12 +7,9 @@
 //! latency     time to receipt at half that load        idle   of one transaction on an idle group
 //! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
 //! disk        bytes that a transfer takes, in small and in full blocks
-//! backups     the cost of continuous backups in throughput, and the time of a restore
-//! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
 //! select      a select by key in a thousand rows and in a million
 //! parallel    the executor alone, serial and on all cores
-//! crypto      SM2 and SM3 beside OpenSSL 4
 //! peers       the same load on public peers, and our figures by theirs
 //! attacks     what honest clients see while a member or a client attacks the group
 //! wan         throughput, time to receipt and bytes over lines with delay and a limited rate
@@ -23,11 +20,8 @@
 //! Everything is medians over `--runs`. The load is signed before the clock starts.
 
 mod attacks;
-mod backups;
 mod chain;
-mod channel;
 mod compare;
-mod crypto;
 mod disk;
 mod fill;
 mod gas;
@@ -83,18 +77,12 @@ enum Part {
     Disk,
     /// Restart of a node with many transactions
     Restart,
-    /// The cost of continuous backups in throughput, and the time to restore a large ledger
-    Backups(backups::Settings),
-    /// Throughput of both editions, and what part of the standard one's the SM edition has
-    Editions,
     /// Processor time of a block that is full of one operation, for every operation
     Gas(gas::Settings),
     /// Time of a select by key in a table of a thousand rows, and of a million
     Select,
     /// The executor alone, serial and on all cores, without conflicts and with nothing else
     Parallel,
-    /// SM2 and SM3 beside OpenSSL 4
-    Crypto,
     /// The same client on public peers; runs our throughput first, for the ratios
     Peers,
     /// Time to receipt and memory of the nodes under each attack of one member or client
@@ -105,7 +93,7 @@ enum Part {
     Scale(scale::Settings),
     /// One sealer of four on each database server beside RocksDB, and a takeover
     Stores(stores::Settings),
-    /// All of them but attacks, backups, compare, gas, parallel, scale, sealers, select, stores and wan
+    /// All of them but attacks, compare, gas, parallel, scale, sealers, select, stores and wan
     All,
 }
 
@@ -122,12 +110,9 @@ async fn main() -> anyhow::Result<()> {
         Part::Memory => memory::run(&options).await,
         Part::Disk => disk::run(&options).await,
         Part::Restart => restart::run(&options).await,
-        Part::Backups(settings) => backups::run(&options, settings).await,
-        Part::Editions => throughput::editions(&options).await,
         Part::Gas(settings) => gas::run(&settings),
         Part::Select => gas::select::run(options.runs),
         Part::Parallel => gas::parallel::run(options.runs),
-        Part::Crypto => crypto::run(&options),
         Part::Peers => peers::run(&options, throughput::run(&options).await?).await,
         Part::Attacks(settings) => attacks::run(&options, &settings).await,
         Part::Wan(settings) => wan::run(&options, &settings).await,
@@ -144,7 +129,5 @@ async fn all(options: &Options) -> anyhow::Result<()> {
     memory::run(options).await?;
     disk::run(options).await?;
     restart::run(options).await?;
-    throughput::editions(options).await?;
-    crypto::run(options)?;
     peers::run(options, ours).await
 }

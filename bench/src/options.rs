@@ -28,21 +28,18 @@ pub(crate) struct Options {
     /// Accounts that send, each in the order of its nonces
     #[arg(long, global = true, default_value_t = 4000)]
     pub(crate) accounts: usize,
-    /// Storage slots that the token has before the load of throughput, editions and compare
+    /// Storage slots that the token has before the load of throughput and compare
     #[arg(long, global = true, default_value_t = 5_000_000)]
     pub(crate) slots: u64,
-    /// The receivers of the transfers in throughput and editions
+    /// The receivers of the transfers in throughput
     #[arg(long, global = true, value_enum, default_value_t = Payees::New)]
     pub(crate) payees: Payees,
-    /// The transfers after which a load ends, instead of after --seconds; in `throughput` of the standard edition, 1000000 unless it is 0
-    #[arg(long, global = true)]
-    pub(crate) transfers: Option<u64>,
+    /// The transfers in a load of throughput and compare; with 0, and in the SM edition, it lasts --seconds instead
+    #[arg(long, global = true, default_value_t = 1_000_000)]
+    pub(crate) transfers: u64,
     /// Transfers a second to sign for the throughput run; more than the group takes
     #[arg(long, global = true, default_value_t = 8000)]
     pub(crate) offered: u64,
-    /// The throughput run calls DagTransfer in place of the token
-    #[arg(long, global = true)]
-    pub(crate) dag_transfer: bool,
     /// Transfers a second of the latency run; half the measured throughput when not given
     #[arg(long, global = true)]
     pub(crate) rate: Option<u64>,
@@ -54,29 +51,42 @@ pub(crate) struct Options {
     pub(crate) transactions: u64,
 }
 
+/// The point at which a load ends, counted from the end of its warm-up.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Length {
+    Time(Duration),
+    Transfers(u64),
+}
+
 impl Options {
     pub(crate) fn duration(&self) -> Duration {
         Duration::from_secs(self.seconds)
     }
 
-    /// Transfers that each account signs before a load, so that they outlast it.
-    pub(crate) fn transfers_per_account(&self) -> u64 {
-        let measured = match self.transfers_of_load() {
-            Some(transfers) => transfers + 2 * load::UNDER_WAY_MAX,
-            None => self.offered * self.seconds,
+    /// Returns how many transfers each account signs before a load of this length, so that they outlast it.
+    pub(crate) fn transfers_per_account(&self, length: Length) -> u64 {
+        let measured = match length {
+            Length::Transfers(transfers) => transfers + 2 * load::UNDER_WAY_MAX,
+            Length::Time(time) => self.offered * time.as_secs(),
         };
         (measured + self.offered * load::WARM_UP.as_secs()).div_ceil(self.accounts as u64)
     }
 
-    /// Returns the number of transfers after which a load ends, or `None` if it ends after a time.
-    pub(crate) fn transfers_of_load(&self) -> Option<u64> {
-        self.transfers.filter(|transfers| *transfers > 0)
+    /// Returns the length of a load that should span several compactions, each of which would decide a short one.
+    pub(crate) fn long_load(&self) -> Length {
+        // The SM edition's transactions have FISCO's format, and would expire during a long load.
+        if self.transfers == 0 || self.edition == Edition::Sm {
+            Length::Time(self.duration())
+        } else {
+            Length::Transfers(self.transfers)
+        }
     }
 
     /// The options that show a load's figures again.
     pub(crate) fn load_arguments(&self) -> String {
         let Self {
             seconds,
+            transfers,
             batch,
             accounts,
             offered,
@@ -87,10 +97,8 @@ impl Options {
         } = self;
         let edition = edition.as_str().to_lowercase();
         let payees = format!("{:?}", self.payees).to_lowercase();
-        let contract = if self.dag_transfer { " --dag-transfer" } else { "" };
-        let transfers = self.transfers.unwrap_or(0);
         format!(
-            "--edition {edition} --seconds {seconds} --transfers {transfers} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}{contract}"
+            "--edition {edition} --seconds {seconds} --transfers {transfers} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}"
         )
     }
 }

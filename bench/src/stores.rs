@@ -10,7 +10,7 @@ use clap::{Args, ValueEnum};
 
 use crate::chain::{Chain, GROUP, SEALERS};
 use crate::load::{self, Counter, Senders, WARM_UP, bodies};
-use crate::options::Options;
+use crate::options::{Length, Options};
 use crate::{report, token};
 
 const PART: &str = "stores";
@@ -130,7 +130,11 @@ async fn under_load(options: &Options, engine: Option<Engine>) -> anyhow::Result
             .as_ref()
             .map_or_else(|| node.disk_bytes(), |it| it.size(DATABASE))
     };
-    let signed = token::sign_all(&chain.accounts, options.transfers_per_account(), chain.token);
+    let signed = token::sign_all(
+        &chain.accounts,
+        options.transfers_per_account(Length::Time(options.duration())),
+        chain.token,
+    );
     let queues = bodies(&signed, options.accounts, SEALERS, options.batch);
     let empty = bytes()?;
     // The other three are a quorum, so the group's throughput would hide a sealer that falls behind.

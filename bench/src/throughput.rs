@@ -1,6 +1,6 @@
 //! Transfers included a second, under a load beyond what the group takes.
 
-use althing_e2e::{BackupPlan, Edition, Manifests};
+use althing_e2e::{Edition, Manifests};
 use anyhow::Context;
 use clap::{Args, ValueEnum};
 
@@ -10,10 +10,7 @@ use crate::report::{self, Figures};
 use crate::workload::{LoadedChain, Requests, Run};
 
 /// In transactions per second.
-const TARGET: &str = "at least 3000";
-const DAG_TARGET: &str = "at least 6000";
-/// The default length of a load. It spans several compactions, each of which would decide a short run.
-const TRANSFERS: u64 = 1_000_000;
+const TARGET: &str = "at least 5000";
 
 /// The group of the part `throughput`.
 #[derive(Clone, Copy, Debug, Args)]
@@ -24,15 +21,9 @@ pub(crate) struct Settings {
     /// The number of its sealers
     #[arg(long, default_value_t = SEALERS, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=16))]
     sealers: usize,
-    /// Sends over FISCO's channel in place of HTTP, and reads every pushed receipt
-    #[arg(long)]
-    channel: bool,
     /// Every sealer encrypts its disk
     #[arg(long)]
     encrypted: bool,
-    /// So many sealers write one full backup after the other, to a folder; the part `backups` measures the default schedule
-    #[arg(long, default_value_t = 0, value_name = "SEALERS")]
-    backed_up: usize,
     #[command(flatten)]
     hsm: HsmOption,
 }
@@ -63,12 +54,9 @@ impl Settings {
 
     fn arguments(self) -> String {
         let consensus = format!("{:?}", self.consensus).to_lowercase();
-        let channel = if self.channel { " --channel" } else { "" };
         let encrypted = if self.encrypted { " --encrypted" } else { "" };
-        let backups = (self.backed_up > 0).then(|| format!(" --backed-up {}", self.backed_up));
-        let backups = backups.unwrap_or_default();
         format!(
-            "--consensus {consensus} --sealers {}{channel}{encrypted}{backups}{}",
+            "--consensus {consensus} --sealers {}{encrypted}{}",
             self.sealers,
             self.hsm.argument()
         )
@@ -80,9 +68,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
     let settings = Settings {
         consensus: Consensus::Pbft,
         sealers: SEALERS,
-        channel: false,
         encrypted: false,
-        backed_up: 0,
         hsm: HsmOption::default(),
     };
     run_with(options, settings).await
@@ -90,34 +76,18 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
 
 /// The same on another group.
 pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::Result<Figures> {
-    // The SM edition's transactions have FISCO's format, and would expire during a long load.
-    let default = (options.edition == Edition::Standard).then_some(TRANSFERS);
-    let options = &Options {
-        transfers: options.transfers.or(default),
-        ..options.clone()
-    };
-    let target = tempfile::tempdir()?;
     let mut manifests = settings.manifests(options.edition);
     manifests.hsm = settings.hsm.token()?;
-    let mut plan = BackupPlan::to_folder(target.path());
-    plan.spec["schedule"]["every"] = "1s".into();
-    plan.spec["schedule"]["fullEvery"] = "1s".into();
-    manifests.backups = (0..settings.backed_up).map(|node| (node, plan.clone())).collect();
     let mut group = LoadedChain::new(Chain::from_manifests(&manifests, options.accounts).await?);
-    // Continuous backups and the empty blocks of Aura never let the sealers come to rest.
-    group.chain.is_never_idle = settings.backed_up > 0 || matches!(settings.consensus, Consensus::Aura);
+    // The empty blocks of Aura never let the sealers come to rest.
+    group.chain.is_never_idle = matches!(settings.consensus, Consensus::Aura);
     group.chain.fill(options.slots).await?;
 
-    let first = if settings.channel {
-        Requests::Channel
-    } else {
-        Requests::Batched
-    };
     let mut runs = Vec::new();
     let mut singles = Vec::new();
     for number in 1..=options.runs {
         let title = || format!("throughput, run {number}");
-        let one = group.measure(options, first).await.with_context(title)?;
+        let one = group.measure(options, Requests::Batched).await.with_context(title)?;
         let single = group.measure(options, Requests::Single).await.with_context(title)?;
         report::line(&format!(
             "throughput  run {number}: {:.0} transfers/s; {:.0} with one request for each",
@@ -130,7 +100,7 @@ pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::R
         Edition::Standard => "throughput",
         Edition::Sm => "throughput SM",
     };
-    let figures = show(part, if options.dag_transfer { DAG_TARGET } else { TARGET }, &runs)?;
+    let figures = show(part, TARGET, &runs)?;
     let single = show("single", "", &singles)?;
     let ratio = format!("{:.2}", single.node_micros / figures.node_micros);
     report::figure(
@@ -142,30 +112,6 @@ pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::R
     let arguments = format!("{} {}", settings.arguments(), options.load_arguments());
     report::command("throughput", &arguments)?;
     Ok(figures)
-}
-
-/// Target throughput of an SM group relative to a standard group on the same machine.
-const PART_OF_STANDARD: &str = "at least 90 %";
-
-/// Runs the part in both editions.
-pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
-    let of = |edition| Options {
-        edition,
-        transfers: options.transfers.or(Some(0)),
-        ..options.clone()
-    };
-    let standard = run(&of(Edition::Standard)).await?;
-    let sm = run(&of(Edition::Sm)).await?;
-    let ratio = |ours: f64, theirs: f64| format!("{:.0} %", 100.0 * ours / theirs.max(f64::EPSILON));
-    let throughput = ratio(sm.per_second, standard.per_second);
-    report::figure(
-        "editions",
-        "SM by standard: transfers a second",
-        &throughput,
-        PART_OF_STANDARD,
-    )?;
-    let cost = ratio(sm.node_micros, standard.node_micros);
-    report::figure("editions", "SM by standard: CPU for a transfer", &cost, "")
 }
 
 /// Prints the medians of the runs, and the details of the last.

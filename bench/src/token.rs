@@ -1,10 +1,8 @@
 //! Signed transfers of the token, as many as a load takes.
 
-use alloy_primitives::{Address, B256, TxKind, U256};
-use alloy_sol_types::SolCall;
+use alloy_primitives::{Address, B256};
 use althing_e2e::Account;
 use althing_e2e::token::transfer;
-use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use clap::ValueEnum;
 use rayon::prelude::*;
 
@@ -44,26 +42,6 @@ pub(crate) fn sign_from(
         accounts.iter().enumerate().map(one).collect::<Vec<_>>()
     });
     rounds.flatten().collect()
-}
-
-/// The same for DagTransfer. Each account first funds its users, during the warm-up, and then they pay scattered others.
-pub(crate) fn sign_dag_transfers(accounts: &[Account], nonces: &[u64], each: u64) -> Vec<Signed> {
-    const USERS_OF_ACCOUNT: u64 = 25;
-    const GAS: u64 = 120_000;
-    let count = accounts.len() as u64;
-    let one = |number: u64| {
-        let round = number / count;
-        let index = (number % count) as usize;
-        let user = |number: u64| (number % (USERS_OF_ACCOUNT * count)).to_string();
-        let input = if round < USERS_OF_ACCOUNT {
-            DagTransfer::userSaveCall::new((user(number), U256::from(u64::MAX))).abi_encode()
-        } else {
-            DagTransfer::userTransferCall::new((user(number), user(number * 7_919 + round), U256::ONE)).abi_encode()
-        };
-        let (raw, hash) = accounts[index].sign(nonces[index] + round, TxKind::Call(DAG_TRANSFER), input.into(), GAS);
-        Signed { raw, hash }
-    };
-    (0..each * count).into_par_iter().map(one).collect()
 }
 
 /// A signed transfer.

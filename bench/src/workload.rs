@@ -8,9 +8,8 @@ use anyhow::{Context, ensure};
 use serde_json::json;
 
 use crate::chain::{Chain, LIMIT_AHEAD};
-use crate::channel;
-use crate::load::{self, Counter, Senders, WARM_UP, bodies, bodies_as};
-use crate::options::Options;
+use crate::load::{self, Counter, Senders, WARM_UP, bodies};
+use crate::options::{Length, Options};
 use crate::token;
 
 /// The number of connections to each node that send one request for each transaction. Each waits for its answer.
@@ -26,8 +25,6 @@ pub(crate) enum Requests {
     Batched,
     /// One HTTP request for each transaction, as ethers and web3j send them.
     Single,
-    /// FISCO's channel.
-    Channel,
 }
 
 /// The figures of one load. Times are microseconds of processor time for each transfer, summed over the sealers.
@@ -60,32 +57,24 @@ impl LoadedChain {
 
     /// Runs one load beyond what the group takes, and waits until the group is idle again.
     pub(crate) async fn measure(&mut self, options: &Options, requests: Requests) -> anyhow::Result<Run> {
-        let each = options.transfers_per_account();
+        let each = options.transfers_per_account(options.long_load());
         let (accounts, nonces) = self.reserve(each).await?;
         let chain = &self.chain;
-        let signed = if options.dag_transfer {
-            token::sign_dag_transfers(&accounts, &nonces, each)
-        } else {
-            token::sign_from(&accounts, &nonces, each, chain.token, options.payees)
-        };
+        let signed = token::sign_from(&accounts, &nonces, each, chain.token, options.payees);
         let nodes = chain.clients.len();
         let queues = match requests {
             Requests::Batched => bodies(&signed, accounts.len(), nodes, options.batch),
             Requests::Single => bodies(&signed, accounts.len(), nodes * SINGLE_CONNECTIONS, 1),
-            Requests::Channel => bodies_as(channel::frames, &signed, accounts.len(), nodes, options.batch),
         };
         drop(signed);
         let sealer = chain.members.first().context("a node")?;
         let bytes_before = sealer.disk_bytes()?;
         let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;
-        let senders = match requests {
-            Requests::Channel => Senders::start_on_channel(queues, chain).await?,
-            Requests::Batched | Requests::Single => Senders::start(queues, &chain.clients, &counter)?,
-        };
+        let senders = Senders::start(queues, &chain.clients, &counter)?;
         load::until(Instant::now() + WARM_UP).await;
 
         let before = Snapshot::take(chain, &counter).await?;
-        let slowest_per_second = sustain(options, &counter, &before).await?;
+        let slowest_per_second = sustain(options.long_load(), &counter, &before).await?;
         let after = Snapshot::take(chain, &counter).await?;
         ensure!(
             !senders.is_done(),
@@ -94,11 +83,8 @@ impl LoadedChain {
         let refused = senders.stop().await?;
         chain.settle().await?;
         let included = counter.stop().await?;
-        Ok(Run {
-            slowest_per_second,
-            disk_bytes: (sealer.disk_bytes()? as f64 - bytes_before as f64) / included.max(1) as f64,
-            ..difference(&before, &after, refused)
-        })
+        let disk_bytes = (sealer.disk_bytes()? as f64 - bytes_before as f64) / included.max(1) as f64;
+        Ok(difference(&before, &after, slowest_per_second, disk_bytes, refused))
     }
 
     /// Returns the accounts, and for each the first of `count` unused nonces.
@@ -122,10 +108,10 @@ impl LoadedChain {
 }
 
 /// Waits until the load that is measured from `start` has its length. Returns the transfers a second in its slowest window.
-async fn sustain(options: &Options, counter: &Counter, start: &Snapshot) -> anyhow::Result<Option<f64>> {
-    let is_over = || match options.transfers_of_load() {
-        Some(transfers) => counter.included() - start.included >= transfers,
-        None => start.at.elapsed() >= options.duration(),
+async fn sustain(length: Length, counter: &Counter, start: &Snapshot) -> anyhow::Result<Option<f64>> {
+    let is_over = || match length {
+        Length::Transfers(transfers) => counter.included() - start.included >= transfers,
+        Length::Time(time) => start.at.elapsed() >= time,
     };
     let mut rates = Vec::new();
     let (mut began, mut included) = (start.at, start.included);
@@ -199,7 +185,13 @@ fn stage_seconds(page: &str) -> Vec<(String, f64)> {
     page.lines().filter_map(one).collect()
 }
 
-fn difference(before: &Snapshot, after: &Snapshot, refused: u64) -> Run {
+fn difference(
+    before: &Snapshot,
+    after: &Snapshot,
+    slowest_per_second: Option<f64>,
+    disk_bytes: f64,
+    refused: u64,
+) -> Run {
     let seconds = (after.at - before.at).as_secs_f64();
     let included = (after.included - before.included) as f64;
     let micros = |seconds: f64| seconds * 1e6 / included.max(1.0);
@@ -212,8 +204,8 @@ fn difference(before: &Snapshot, after: &Snapshot, refused: u64) -> Run {
     };
     Run {
         per_second: included / seconds,
-        slowest_per_second: None,
-        disk_bytes: 0.0,
+        slowest_per_second,
+        disk_bytes,
         per_block: included / ((after.blocks - before.blocks) as f64).max(1.0),
         client_cores: (after.client - before.client).as_secs_f64() / seconds,
         node_micros: micros((after.nodes - before.nodes).as_secs_f64()),

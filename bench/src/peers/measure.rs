@@ -10,7 +10,7 @@ use anyhow::{Context, ensure};
 use serde_json::json;
 
 use crate::load::{self, Counter, Senders, WARM_UP, bodies};
-use crate::options::Options;
+use crate::options::{Length, Options};
 use crate::peers::Peer;
 use crate::report::{self, Figures};
 use crate::{chain, token};
@@ -23,7 +23,11 @@ pub(super) async fn run(options: &Options, peer: &Peer, title: &str) -> anyhow::
     let clients = &peer.clients;
     let reader = clients.first().context("a node")?;
     let (token, accounts) = chain::prepare(reader, althing_e2e::Edition::Standard, options.accounts).await?;
-    let signed = token::sign_all(&accounts, options.transfers_per_account(), token);
+    let signed = token::sign_all(
+        &accounts,
+        options.transfers_per_account(Length::Time(options.duration())),
+        token,
+    );
     let queues = bodies(&signed, options.accounts, clients.len(), options.batch);
     drop(signed);
     let counter = Counter::start(reader.clone()).await?;
