@@ -292,8 +292,10 @@ impl GroupBackend for GroupRpc {
     }
 
     fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
-        let position = self.group.ledger().transaction_position(hash).map_err(reads::error)?;
-        Ok(position.map(|(height, _)| height))
+        self.group
+            .ledger()
+            .recent_transaction_height(hash)
+            .map_err(reads::error)
     }
 
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError> {

@@ -110,6 +110,17 @@ impl Ledger {
         Ok(position.filter(|(height, _)| self.inner.is_visible(*height)))
     }
 
+    /// Returns the height of the committed block on the local disk that contains this transaction, if any. Never queries an
+    /// external database.
+    pub fn recent_transaction_height(&self, hash: &B256) -> Result<Option<u64>, LedgerError> {
+        let stored = self.inner.storage.get_local(Column::Transactions, hash.as_slice());
+        let stored = stored.during("find a transaction")?;
+        let position = stored.map(|bytes| records::decode_position(hash, &bytes)).transpose()?;
+        Ok(position
+            .map(|(height, _)| height)
+            .filter(|height| self.inner.is_visible(*height)))
+    }
+
     /// Returns whether a block on the local disk contains this transaction. Never queries an external database.
     pub fn has_recent_transaction(&self, hash: &B256) -> Result<bool, LedgerError> {
         let stored = self.inner.storage.get_local(Column::Transactions, hash.as_slice());

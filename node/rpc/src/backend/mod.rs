@@ -252,7 +252,8 @@ pub trait GroupBackend: Send + Sync {
     fn block_proof(&self, height: u64, after: u64) -> Result<BlockProof, BackendError>;
     /// Returns the sealers that decide the block at `height`, in ascending order.
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError>;
-    /// Returns the height of the block that contains this transaction, if any. Clients poll it, so it must not block.
+    /// Returns the height of the block that contains this transaction, if the node's own disk has it. Waiting clients poll it, so
+    /// it must not block or query an external database.
     fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError>;
     /// Returns the committed transaction with this hash, if any.
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError>;

@@ -61,7 +61,9 @@ pub(super) async fn hold(
     }
     let waits = &session.context.receipt_waits;
     let cache = session.limits().client_cache;
-    waits.wait_until_committed(group, hashes, deadline).await;
+    waits
+        .wait_until_committed(&session.client_id, group, hashes, deadline)
+        .await;
     let height = group.head().height;
     tokio::time::sleep_until(deadline.min(arrived + cache)).await;
     // Any peer can pretend to lag, so it gets no more time than the cache.

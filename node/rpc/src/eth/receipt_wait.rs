@@ -5,7 +5,6 @@
 //! waits, for a limited time, until the transaction is committed or has left the pool.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
@@ -13,12 +12,13 @@ use althing_types::{B256, GroupId};
 use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::backend::{GroupBackend, GroupEvent};
 use crate::limits::Limits;
+use crate::limits::permits::{ClientId, Permit, PermitPool};
 use crate::metrics::Metrics;
 
 /// Lets requests wait for pending transactions to be committed, and limits how many wait at once.
@@ -26,7 +26,7 @@ pub(crate) struct ReceiptWaits {
     /// The commit signal of each group: one task reads the group's events for all waits, so
     /// that a transaction that enters the pool wakes one task and not a thousand.
     commits: Mutex<HashMap<GroupId, watch::Receiver<()>>>,
-    semaphore: Arc<Semaphore>,
+    permits: PermitPool,
     longest: Duration,
     metrics: Metrics,
     shutdown: CancellationToken,
@@ -37,7 +37,7 @@ impl ReceiptWaits {
     pub(crate) fn new(limits: &Limits, metrics: Metrics, shutdown: CancellationToken) -> Self {
         Self {
             commits: Mutex::default(),
-            semaphore: Arc::new(Semaphore::new(limits.receipt_waits.min(Semaphore::MAX_PERMITS))),
+            permits: PermitPool::with_half_per_client(limits.receipt_waits.min(Semaphore::MAX_PERMITS)),
             longest: limits.receipt_wait,
             metrics,
             shutdown,
@@ -45,25 +45,32 @@ impl ReceiptWaits {
     }
 
     /// Waits until none of these transactions is pending, or until the deadline or the configured maximum wait. It does
-    /// not wait if too many other transactions are awaited. Returns whether it waited.
+    /// not wait if too many other transactions are awaited, of which one client gets half. Returns whether it waited.
     pub(super) async fn wait_until_committed(
         &self,
+        client: &ClientId,
         group: &dyn GroupBackend,
         hashes: Vec<B256>,
         deadline: Instant,
     ) -> bool {
-        self.wait_until(group, hashes, deadline.min(Instant::now() + self.longest))
+        self.wait_until(client, group, hashes, deadline.min(Instant::now() + self.longest))
             .await
     }
 
     /// Waits like [`Self::wait_until_committed`], for a client that has chosen the deadline itself.
-    pub(super) async fn wait_until(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
+    pub(super) async fn wait_until(
+        &self,
+        client: &ClientId,
+        group: &dyn GroupBackend,
+        mut hashes: Vec<B256>,
+        deadline: Instant,
+    ) -> bool {
         // A transaction outside the pool is committed or unknown, so there is nothing to wait for.
         hashes.retain(|hash| group.pending_transaction(hash).is_some());
         if hashes.is_empty() {
             return false;
         }
-        let Some(_permits) = self.try_acquire(hashes.len()) else {
+        let Some(_permits) = self.try_acquire(client, hashes.len()) else {
             self.metrics.receipts_not_waited.inc_by(hashes.len() as u64);
             return false;
         };
@@ -86,14 +93,13 @@ impl ReceiptWaits {
         }
     }
 
-    fn try_acquire(&self, count: usize) -> Option<WaitPermits> {
-        let permits = u32::try_from(count).ok()?;
-        let permit = Arc::clone(&self.semaphore).try_acquire_many_owned(permits).ok()?;
-        let count = i64::from(permits);
+    fn try_acquire(&self, client: &ClientId, count: usize) -> Option<WaitPermits> {
+        let permits = self.permits.try_acquire_many(client, count)?;
+        let count = i64::try_from(count).ok()?;
         let gauge = self.metrics.receipts_waiting.clone();
         gauge.inc_by(count);
         Some(WaitPermits {
-            _permit: permit,
+            _permits: permits,
             count,
             gauge,
         })
@@ -119,7 +125,7 @@ impl ReceiptWaits {
 /// One request's share of the limit on receipts that may be awaited at once. It is counted in the `receipts_waiting`
 /// gauge until dropped.
 struct WaitPermits {
-    _permit: OwnedSemaphorePermit,
+    _permits: Vec<Permit>,
     count: i64,
     gauge: Gauge<i64, AtomicI64>,
 }
@@ -192,6 +198,16 @@ impl MissedHeads {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_remote_client_cannot_take_all_waits() {
+        let metrics = Metrics::register(&mut Default::default());
+        let waits = ReceiptWaits::new(&Limits::default(), metrics, CancellationToken::new());
+        let [one, other] = [1, 2].map(|host| ClientId::at([192, 0, 2, host].into()));
+        let _half = waits.try_acquire(&one, 512).unwrap();
+        assert!(waits.try_acquire(&one, 1).is_none());
+        assert!(waits.try_acquire(&other, 1).is_some());
+    }
 
     #[test]
     fn missed_heads_are_replayed_once_within_limits() {

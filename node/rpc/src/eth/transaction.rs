@@ -117,7 +117,7 @@ async fn wait_for_commits(session: &Session, hashes: Vec<B256>, deadline: Instan
     let waited = session
         .context
         .receipt_waits
-        .wait_until_committed(&*group, hashes, deadline)
+        .wait_until_committed(&session.client_id, &*group, hashes, deadline)
         .await;
     if waited && let Some(websocket) = session.websocket() {
         for hash in &asked {

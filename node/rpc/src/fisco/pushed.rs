@@ -4,7 +4,7 @@
 use althing_types::{Address, B256, Bloom};
 use serde_json::json;
 
-use crate::backend::{Dropped, GroupBackend, SubmitError};
+use crate::backend::{BackendError, Dropped, GroupBackend, SubmitError};
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::ReceiptObject;
@@ -98,12 +98,11 @@ impl Submitted {
         writer: &ResponseWriter,
         group: &dyn GroupBackend,
     ) -> Result<Option<String>, RpcError> {
-        // The transaction has just left the pool, so the old blocks that this node may lack do not matter.
-        if group.height_of_transaction(&self.hash)?.is_none() {
-            return Ok(None);
-        }
-        let Some(mined) = group.receipt(&self.hash)? else {
-            return Ok(None);
+        let mined = match group.receipt(&self.hash) {
+            // The transaction has just left the pool, so the blocks that this node lacks do not matter.
+            Ok(None) | Err(BackendError::MaybeOlder { .. } | BackendError::Syncing { .. }) => return Ok(None),
+            Ok(Some(mined)) => mined,
+            Err(error) => return Err(error.into()),
         };
         let json = if self.with_proofs {
             receipt_with_proofs(session, writer, group, &mined)?

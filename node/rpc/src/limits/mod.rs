@@ -58,7 +58,7 @@ pub struct Limits {
     /// The value should exceed the 250 ms for which ethers.js caches a null, but not the second after which web3.js
     /// discards a response.
     pub receipt_wait: Duration,
-    /// The maximum number of receipts that are awaited at once. Beyond it, a pending transaction's receipt is null
+    /// The maximum number of receipts that are awaited at once; one remote client gets half. Beyond it, a pending transaction's receipt is null
     /// immediately. Default 1024.
     pub receipt_waits: usize,
     /// How long ethers.js caches a response, plus a margin. The response to its transactions is delayed at least this

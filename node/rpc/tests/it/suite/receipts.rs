@@ -394,3 +394,26 @@ async fn synchronous_submission_names_its_transaction_when_the_time_is_up() {
     assert_eq!((code, data), (4, json!(sent.hash())));
     server.until(WAITING, 0).await;
 }
+
+#[tokio::test]
+async fn repeated_synchronous_submission_gets_the_same_answer() {
+    let server = start(long()).await;
+    let pending = legacy(7).transaction;
+    for _ in 0..2 {
+        let (code, _, data) = soon(server.error(SEND_SYNC, json!([pending.raw(), 20]))).await;
+        assert_eq!((code, data), (4, json!(pending.hash())));
+    }
+    // The pool refuses the nonce 0 as used.
+    let committed = dynamic_fee(0, None);
+    let params = json!([committed.transaction.raw()]);
+    assert!(
+        server
+            .error(SEND_SYNC, params.clone())
+            .await
+            .1
+            .contains("nonce too low")
+    );
+    server.group.commit(vec![committed.clone()]);
+    let answer = server.result(SEND_SYNC, params).await;
+    assert_eq!(answer["transactionHash"], json!(committed.transaction.hash()));
+}
