@@ -135,6 +135,8 @@ pub struct StoredReceipt {
 }
 
 /// The stored fields of a receipt. Its Bloom filter is left out, because it follows from the logs.
+///
+/// The transaction's hash stays. Each event in a search result has it, and deriving it would read the block's whole body.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(crate) struct ReceiptRecord {
     pub(crate) transaction_hash: B256,

@@ -13,7 +13,7 @@ use althing_replication::retention::{Member, keepers};
 use althing_types::available_range::HistoryStatus;
 use althing_types::available_range::PastStatus;
 use althing_types::config::{GroupConfig, Retention, StorageEngine};
-use althing_types::{AvailableRange, NodeId, Part};
+use althing_types::{AvailableRange, Genesis, NodeId, Part, Snapshots};
 use tracing::{info, warn};
 
 use crate::context::Context;
@@ -268,8 +268,10 @@ impl PruneTask {
             ))
         } else if others.below < wanted.min(needed) {
             Some("the members that keep all blocks are behind".to_owned())
+        } else if needed < wanted {
+            why_needed(ledger.genesis(), ledger.snapshots(), head.height, needed)
         } else {
-            (needed < wanted).then(|| format!("a joining node or a backup needs the blocks from {needed} on"))
+            None
         };
         let first = if is_troubled {
             0
@@ -278,6 +280,20 @@ impl PruneTask {
         };
         Ok((first, waits))
     }
+}
+
+/// Explains why a ledger keeps the blocks from `needed` on, beyond its retention. Returns `None` if they belong to its newest
+/// snapshot, which is the normal state.
+fn why_needed(genesis: &Genesis, snapshots: Snapshots, head: u64, needed: u64) -> Option<String> {
+    let Some(newest) = snapshots.newest(head) else {
+        let first = snapshots.pending(head).unwrap_or_else(|| snapshots.after(head));
+        let certified = first + snapshots.delay();
+        return Some(format!(
+            "nothing is pruned until block {certified} certifies the first snapshot"
+        ));
+    };
+    (needed < genesis.first_needed_with(newest))
+        .then(|| format!("a joining node or a backup needs the blocks from {needed} on"))
 }
 
 #[cfg(test)]

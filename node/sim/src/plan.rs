@@ -177,7 +177,8 @@ impl Plan {
             self.genesis.accounts = vec![client].try_into().expect("one account with a balance is valid");
         }
         if has(Feature::Retention) {
-            self.history += BLOCK_LIMIT_BLOCKS + 10;
+            // Headers are pruned only in the longer history.
+            self.history += BLOCK_LIMIT_BLOCKS + [10, 10, 290][random.index(3)];
         }
     }
 

@@ -272,7 +272,12 @@ impl Backup {
         let head = self.ledger.head();
         match self.archive.usable_index(last) {
             Ok(Some(last)) => {
-                Ok(last.height > head.height || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash))
+                // The header at that height may be pruned, but the state lists all recoveries.
+                let state = governance(&self.ledger.state_latest())?;
+                let mut recoveries = state.iter().flat_map(|it| it.recoveries());
+                Ok(last.height > head.height
+                    || recoveries.any(|it| it.height <= last.height && !last.recoveries.contains(&it.digest))
+                    || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash))
             }
             Ok(None) => Ok(false),
             Err(error) if error.is::<OtherFormat>() => Ok(true),

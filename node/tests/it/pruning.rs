@@ -96,8 +96,6 @@ fn check_pruned_answers(pruned: &Running, first: u64, old: &Value, keeper: &Fold
     for (method, params) in [
         ("getTransactionReceipt", json!([1, waiting])),
         ("eth_getBlockByNumber", json!(["0xffffff", false])),
-        // Pruning keeps all headers.
-        ("eth_getBlockByHash", json!([waiting, false])),
     ] {
         assert_eq!(pruned.ask(method, params).get("result"), Some(&Value::Null), "{method}");
     }
@@ -133,6 +131,8 @@ fn watch_fetching(node: &Running, old: &Value) {
         let syncing = is_syncing(it);
         let answer = it.ask("getTransactionReceipt", json!([1, old]));
         assert_ne!(answer.get("result"), Some(&Value::Null));
+        let by_ethereum = it.ask("eth_getTransactionReceipt", json!([old]));
+        assert!(!has_source || by_ethereum.get("result") != Some(&Value::Null));
         let is_done = status(it)["past"]["oldest"]["receipt"] == 1;
         assert!(is_done || !has_source || syncing == [true; 2], "{answer}");
         is_done
@@ -230,6 +230,8 @@ mod long {
             + 1;
         sealer.until_said(&format!("the blocks before {first} are pruned"));
         assert_eq!(status(&sealer)["past"]["keptBy"], json!([keeper.node_id]));
+        let waits = status(&sealer)["past"]["waits"].to_string();
+        assert!(!waits.contains("a joining node"), "{waits}");
         let block =
             |running: &Running, height: u64| running.ask("eth_getBlockByNumber", json!([format!("{height:#x}"), true]));
         assert!(block(&sealer, first)["result"].is_object() && block(&observer, first - 1)["result"].is_object());
@@ -243,8 +245,10 @@ mod long {
         }
         check_pruned_answers(&sealer, first, &old, &keeper);
         check_nonces(&sealer, (&observer, &keeper), sender, next_nonce, &old);
-        let header = |running: &Running| running.ask("eth_getHeaderByNumber", json!(["0x2"]));
-        assert_eq!(header(&sealer), header(&observer));
+        let header =
+            |running: &Running, height: u64| running.ask("eth_getHeaderByNumber", json!([format!("{height:#x}")]));
+        assert_eq!(header(&sealer, first - 257), header(&observer, first - 257));
+        assert_eq!(header(&sealer, first - 258)["error"]["code"], 4444);
         let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);
         receipt(&sealer, &hash.unwrap());
 

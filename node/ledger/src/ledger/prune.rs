@@ -1,4 +1,4 @@
-//! Prunes old block bodies, receipts and states (ADR 0094).
+//! Prunes old blocks, receipts and states (ADR 0094).
 //!
 //! 1. `prune_below` raises the recorded oldest heights with one small write.
 //! 2. A `Sweep` deletes the rows below those heights, page by page.
@@ -8,12 +8,10 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::Arc;
 
 use althing_types::Oldest;
 
 use super::Ledger;
-use super::needed::{Guards, Needed, PruningGuard};
 use crate::error::StorageResultExt;
 use crate::state::obsolete;
 use crate::storage::{Batch, Column};
@@ -21,18 +19,24 @@ use crate::store::height_of;
 use crate::{LedgerError, keys};
 
 /// The columns to prune, in order. Indexes come first, so that they do not keep pointing at deleted rows.
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 11] = [
     Column::Transactions,
+    Column::BlockHashes,
     Column::Meta,
     Column::Receipts,
     Column::Bodies,
+    Column::Certificates,
+    Column::Headers,
     Column::History,
     Column::Code,
     Column::Trie,
     Column::Obsolete,
 ];
 /// The number of [`COLUMNS`] whose rows name their height. The others are scanned only to return the space of obsolete rows.
-const COLUMNS_WITH_HEIGHTS: usize = 5;
+const COLUMNS_WITH_HEIGHTS: usize = 8;
+/// The number of headers that are kept below the oldest whole block: that of the oldest state, and the 256 whose hashes a call
+/// in that state can read with `BLOCKHASH`.
+const EARLIER_HEADERS: u64 = 257;
 /// The maximum number of rows that one pruning step examines. Commits wait while a step's deletions are written.
 const PAGE_ROWS: usize = 4_096;
 const PAGE_BYTES: usize = 8 << 20;
@@ -65,42 +69,6 @@ struct Stretch {
 }
 
 impl Ledger {
-    /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
-    /// pruned, so check [`Ledger::oldest`] afterwards.
-    pub fn protect_from_pruning(&self, height: u64) -> PruningGuard {
-        self.inner.guards.add(Needed {
-            snapshot: u64::MAX,
-            block: height,
-        })
-    }
-
-    /// Keeps the snapshot at `height` readable, with the blocks that come with it and all later ones, until the returned guard
-    /// is dropped. Only the newest snapshot is certain to be complete at the time of the call.
-    pub fn protect_snapshot(&self, height: u64) -> PruningGuard {
-        self.inner.guards.add(Needed {
-            snapshot: height,
-            block: u64::MAX,
-        })
-    }
-
-    /// Returns the lowest height that pruning must keep, for a joining node or a [`PruningGuard`]. This node needs no earlier
-    /// block either, even to hash its state.
-    pub fn first_needed(&self) -> u64 {
-        self.with_first_needed(|first| first)
-    }
-
-    /// Passes [`Self::first_needed`] to `act`. No guard is added until `act` returns.
-    fn with_first_needed<T>(&self, act: impl FnOnce(u64) -> T) -> T {
-        let head = self.head();
-        let snapshots = self.genesis().snapshots_at(&head.section);
-        let act = |needed: Needed| act(needed.first_block(self.genesis()));
-        self.inner.guards.with_needed(snapshots, head.height, act)
-    }
-
-    pub(crate) fn guards(&self) -> Arc<Guards> {
-        Arc::clone(&self.inner.guards)
-    }
-
     /// Returns the height of the first block whose time is at least `unix_ms`, or the head's height if there is none.
     /// Blocks whose header is missing count as older.
     pub fn first_since(&self, unix_ms: u64) -> Result<u64, LedgerError> {
@@ -129,6 +97,9 @@ impl Ledger {
                     oldest.receipt = oldest.receipt.max(first);
                     // A trace of the first block begins with the state before it.
                     oldest.state = oldest.state.max(first - 1);
+                }
+                if first > self.genesis().first_sealed() + EARLIER_HEADERS {
+                    oldest.header = oldest.header.max(first - EARLIER_HEADERS);
                 }
             })
         })
@@ -208,11 +179,15 @@ impl Sweep {
         let (prefix, first_kept): (&[u8], _) = match column {
             Column::Meta => (keys::LOGS, self.oldest.receipt),
             Column::Bodies => (&[], self.oldest.body),
+            Column::Headers | Column::Certificates | Column::BlockHashes => (&[], self.oldest.header),
             // The row of a height has the value before that block.
             Column::History => (&[], self.oldest.state + 1),
             _ => (&[], self.oldest.receipt),
         };
-        let is_by_height = matches!(column, Column::Bodies | Column::Receipts);
+        let is_by_height = matches!(
+            column,
+            Column::Bodies | Column::Receipts | Column::Headers | Column::Certificates
+        );
         let from = self.next.as_slice().max(prefix).to_vec();
         let mut batch = Batch::default();
         let mut bytes = 0;
@@ -228,15 +203,27 @@ impl Sweep {
             }
             bytes += key.len() + value.len();
             self.stretch.bytes += key.len() + value.len();
-            match pruned {
-                // Keep the body of a block at which a sealer set begins, because it may contain a recovery.
-                Some(height)
-                    if column == Column::Bodies
-                        && (height == self.ledger.genesis().height() || self.ledger.sealers_begin_at(height)?) => {}
-                Some(_) => batch.delete(column, key),
-                None => {}
+            if let Some(height) = pruned
+                && !self.is_kept(column, height)?
+            {
+                batch.delete(column, key);
             }
         }
         Ok((batch, true))
+    }
+
+    /// Returns whether a row of a pruned block stays, because the proof of a set of sealers needs it.
+    ///
+    /// A set is named by the block before its first one. After a recovery, its first block has the document instead.
+    fn is_kept(&self, column: Column, height: u64) -> Result<bool, LedgerError> {
+        let ledger = &self.ledger;
+        let is_first = || Ok(height == ledger.genesis().height() || ledger.sealers_begin_at(height)?);
+        match column {
+            Column::Bodies => is_first(),
+            Column::Headers | Column::Certificates | Column::BlockHashes => {
+                Ok(is_first()? || ledger.sealers_begin_at(height + 1)?)
+            }
+            _ => Ok(false),
+        }
     }
 }

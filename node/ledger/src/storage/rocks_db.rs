@@ -155,7 +155,15 @@ impl Database {
 }
 
 fn stored_key(column: Column, key: &[u8]) -> Vec<u8> {
-    [&[column.place().1], key].concat()
+    let mut stored = Vec::with_capacity(1 + key.len());
+    set_stored_key(&mut stored, column, key);
+    stored
+}
+
+fn set_stored_key(stored: &mut Vec<u8>, column: Column, key: &[u8]) {
+    stored.clear();
+    stored.push(column.place().1);
+    stored.extend_from_slice(key);
 }
 
 fn database_options(shared: &RocksDb, folder: &Path) -> Result<Options, StorageError> {
@@ -274,9 +282,7 @@ impl Storage for Database {
         let mut key = Vec::new();
         for operation in &batch.operations {
             let handle = self.handle(operation.column)?;
-            key.clear();
-            key.push(operation.column.place().1);
-            key.extend_from_slice(&operation.key);
+            set_stored_key(&mut key, operation.column, &operation.key);
             match &operation.value {
                 Some(value) => writes.put_cf(handle, &key, value),
                 None => writes.delete_cf(handle, &key),

@@ -8,7 +8,7 @@ use althing_types::store::StoreState;
 use super::disk::Binding;
 use super::link::{Claim, Link};
 use super::local_copy::{Blocks, LocalCopy};
-use super::maintenance::{Maintenance, Probes};
+use super::maintenance::PendingMaintenance;
 use super::move_state::MoveState;
 use super::open::Opening;
 use super::reader::head;
@@ -38,7 +38,7 @@ pub struct OpenedCopy {
     pub votes: Votes,
     /// The consensus vote log's records, in the order they were appended.
     pub records: Vec<Record>,
-    pub maintenance: Maintenance,
+    pub maintenance: PendingMaintenance,
 }
 
 impl Claimed<'_> {
@@ -99,13 +99,10 @@ impl Claimed<'_> {
             link: self.link,
             blocks: Blocks::Claimed(self.blocks).into(),
         });
-        let maintenance = Maintenance {
+        let maintenance = PendingMaintenance {
             copy: Arc::clone(&copy),
             votes: votes.clone(),
             horizon: self.opening.horizon(),
-            guards: Arc::default(),
-            obsolete_from: Default::default(),
-            probes: Probes::default(),
         };
         OpenedCopy {
             storage: copy,

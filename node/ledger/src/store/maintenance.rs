@@ -25,18 +25,18 @@ const PROBES_PER_CHECK: u32 = 60;
 /// call its steps directly.
 #[derive(Debug)]
 pub struct Maintenance {
-    pub(super) copy: Arc<LocalCopy>,
-    pub(super) votes: Votes,
-    pub(super) horizon: Horizon,
-    pub(super) guards: Arc<Guards>,
+    copy: Arc<LocalCopy>,
+    votes: Votes,
+    horizon: Horizon,
+    guards: Arc<Guards>,
     /// The height below which the local copy is known to list no obsolete rows.
-    pub(super) obsolete_from: AtomicU64,
-    pub(super) probes: Probes,
+    obsolete_from: AtomicU64,
+    probes: Probes,
 }
 
 /// Counters for the periodic probes of an external database.
 #[derive(Debug, Default)]
-pub(super) struct Probes {
+struct Probes {
     since_check: u32,
     /// The start time and length of the current series of failed probes, or `None` if the last probe succeeded.
     failing: Option<(Instant, u32)>,
@@ -50,14 +50,31 @@ pub struct MaintenanceThread {
     thread: Option<JoinHandle<()>>,
 }
 
+/// A [`Maintenance`] that cannot run yet, because the ledger that it serves is still to be opened.
+#[derive(Debug)]
+pub struct PendingMaintenance {
+    pub(super) copy: Arc<LocalCopy>,
+    pub(super) votes: Votes,
+    pub(super) horizon: Horizon,
+}
+
+impl PendingMaintenance {
+    /// Returns the maintenance of `ledger`. It keeps the snapshots that readers protect with [`Ledger::protect_snapshot`].
+    pub fn of(self, ledger: &Ledger) -> Maintenance {
+        Maintenance {
+            copy: self.copy,
+            votes: self.votes,
+            horizon: self.horizon,
+            guards: ledger.guards(),
+            obsolete_from: AtomicU64::default(),
+            probes: Probes::default(),
+        }
+    }
+}
+
 impl Maintenance {
     fn monitor(&self) -> &Arc<Monitor> {
         &self.copy.link.monitor
-    }
-
-    /// Makes the local copy keep the snapshots that readers of `ledger` protect ([`Ledger::protect_snapshot`]).
-    pub fn obey_guards_of(&mut self, ledger: &Ledger) {
-        self.guards = ledger.guards();
     }
 
     /// Reads the external database's fencing tokens and reports problems to the monitor. This lets even an idle process

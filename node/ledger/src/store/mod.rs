@@ -41,7 +41,7 @@ pub use changes::{Changes, MetaRow, StateChange};
 pub use claimed::{Claimed, OpenedCopy};
 pub use compare::{Comparison, Finding, Verdict};
 pub use disk::{inherit_claim, refuse_copy};
-pub use maintenance::{Maintenance, MaintenanceThread};
+pub use maintenance::{Maintenance, MaintenanceThread, PendingMaintenance};
 pub use monitor::{Meter, Monitor};
 pub use move_state::{is_occupied, is_whole};
 pub use open::{Opening, PATIENCE};

@@ -111,6 +111,29 @@ fn old_rows_go_and_roots_stay_when_a_sweep_is_cut_anywhere() {
 }
 
 #[test]
+fn old_headers_go_except_those_that_prove_sealers() {
+    let (storage, ledger) = chain(HEAD + 400);
+    let hash = ledger.header(7).unwrap().unwrap().hash;
+    let oldest = ledger.prune_below(u64::MAX).unwrap();
+    assert_eq!((oldest.body, oldest.header), (501, 244));
+    sweep(&ledger);
+    drop(ledger);
+    let ledger = reopen(&storage);
+
+    let kept = Vec::from_iter((0..=HEAD + 400).filter(|height| ledger.header(*height).is_ok()));
+    let of_sealers = [0, 1, CHANGE, CHANGE + 1];
+    assert_eq!(kept, Vec::from_iter(of_sealers.into_iter().chain(244..=HEAD + 400)));
+    let rows = |column| storage.iterate(column, &[]).count();
+    // Block 0 has no certificate.
+    assert_eq!(rows(Column::Certificates), kept.len() - 1);
+    assert_eq!(rows(Column::BlockHashes), kept.len());
+    assert_eq!(ledger.height_of(&hash), Ok(None));
+    assert!(matches!(ledger.certificate(7), Err(LedgerError::Pruned { .. })));
+    let oldest_state = ledger.state_at(oldest.state).unwrap();
+    assert!(oldest_state.block_hash(244).unwrap().is_some());
+}
+
+#[test]
 fn readers_get_an_error_and_never_a_part_of_the_past() {
     let (_, ledger) = chain(HEAD);
     let overtaken = ledger.state_at(50).unwrap();

@@ -178,10 +178,7 @@ impl OpenReplica {
         report_genesis_edits(spec.genesis.group_id, &opened.genesis_differences, &**metrics);
         let file = spec.folder.join(VOTES_FILE);
         let (vote_log, records, maintenance) = match copy {
-            Some(mut copy) => {
-                copy.maintenance.obey_guards_of(&ledger);
-                (copy.votes, copy.records, Some(copy.maintenance))
-            }
+            Some(copy) => (copy.votes, copy.records, Some(copy.maintenance.of(&ledger))),
             None => {
                 let mut votes = VoteLog::open_in(engine.files(), &file, engines.cipher())?;
                 votes.log.set_compact_bytes(env.ledger_options.vote_log_compact_bytes);

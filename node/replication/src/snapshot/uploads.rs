@@ -21,6 +21,7 @@ pub struct Uploads {
 struct Upload {
     item: Item,
     bytes: Vec<u8>,
+    next_page: u64,
     asked_ms: u64,
 }
 
@@ -28,7 +29,7 @@ struct Upload {
 #[derive(Debug)]
 pub struct Answer {
     pub page: Page,
-    /// Whether the peer has left an item unfinished, so that more was read for it than it has received.
+    /// Whether the peer has skipped pages or left an item unfinished, so that more was read for it than it has received.
     pub is_wasteful: bool,
 }
 
@@ -36,7 +37,7 @@ impl Uploads {
     /// Answers a peer's request. `read` encodes the whole item, and is called only if that is not kept already.
     pub fn answer(&mut self, now_ms: u64, peer: NodeId, ask: &Ask, read: impl FnOnce() -> Vec<u8>) -> Answer {
         let (bytes, is_wasteful) = match self.of_peers.remove(&peer) {
-            Some(kept) if kept.item == ask.item => (kept.bytes, false),
+            Some(kept) if kept.item == ask.item => (kept.bytes, ask.page > kept.next_page),
             other => (read(), other.is_some() || ask.page > 0),
         };
         let page = Page::of(ask, &bytes);
@@ -45,6 +46,7 @@ impl Uploads {
             let upload = Upload {
                 item: ask.item.clone(),
                 bytes,
+                next_page: ask.page + 1,
                 asked_ms: now_ms,
             };
             self.of_peers.insert(peer, upload);
@@ -102,6 +104,7 @@ mod tests {
         assert_eq!(ask(&mut uploads, 1, 7, 2, 3), (true, true));
         assert_eq!(ask(&mut uploads, 1, 7, 0, 3), (true, false));
         assert_eq!(ask(&mut uploads, 1, 8, 0, 3), (true, true));
+        assert_eq!(ask(&mut uploads, 1, 8, 2, 3), (false, true));
     }
 
     #[test]

@@ -238,7 +238,7 @@ impl Machine {
 
     pub(super) fn start(&self) -> Outcome<Process> {
         let monitor = self.monitor();
-        let (storage, votes, records, mut maintenance) = match self.open_copy(&monitor)? {
+        let (storage, votes, records, maintenance) = match self.open_copy(&monitor)? {
             Some(copy) => (copy.storage, copy.votes, copy.records, Some(copy.maintenance)),
             None => {
                 let opened = VoteLog::open(&self.votes_file())?;
@@ -247,9 +247,7 @@ impl Machine {
         };
         let ledger = self.ledger_over(storage)?;
         ledger.set_account_index(true);
-        if let Some(maintenance) = &mut maintenance {
-            maintenance.obey_guards_of(&ledger);
-        }
+        let maintenance = maintenance.map(|it| it.of(&ledger));
         Ok(Process {
             ledger,
             votes,

@@ -20,7 +20,7 @@ mod log_search;
 mod support {
     use std::collections::BTreeMap;
     use std::path::{Path, PathBuf};
-    use std::sync::Arc;
+    use std::sync::{Arc, OnceLock};
 
     use althing_ledger::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
     use althing_ledger::store::Maintenance;
@@ -37,7 +37,7 @@ mod support {
     static STORES: Mutex<BTreeMap<PathBuf, Arc<MemoryStore>>> = Mutex::new(BTreeMap::new());
 
     #[derive(Debug)]
-    struct Pruned(Arc<dyn Storage>, Mutex<Maintenance>);
+    struct Pruned(Arc<dyn Storage>, OnceLock<Mutex<Maintenance>>);
 
     impl Storage for Pruned {
         fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
@@ -54,7 +54,7 @@ mod support {
 
         fn write(&self, batch: Batch) -> Result<(), StorageError> {
             self.0.write(batch)?;
-            self.1.lock().work().map(drop)
+            self.1.get().map_or(Ok(()), |it| it.lock().work().map(drop))
         }
     }
 
@@ -63,8 +63,9 @@ mod support {
         machine.disk = Ledger::open_folder(folder, &RocksDb::default()).unwrap().into();
         machine.config.local_blocks = 2;
         let copy = machine.open_copy(&machine.monitor()).unwrap().unwrap();
-        machine
-            .ledger_over(Arc::new(Pruned(copy.storage, copy.maintenance.into())))
-            .unwrap()
+        let storage = Arc::new(Pruned(copy.storage, OnceLock::new()));
+        let ledger = machine.ledger_over(storage.clone()).unwrap();
+        storage.1.get_or_init(|| copy.maintenance.of(&ledger).into());
+        ledger
     }
 }

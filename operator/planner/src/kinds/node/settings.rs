@@ -107,7 +107,10 @@ pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeCo
 fn unknown_key(field: &str) -> PlanError {
     let keys = KEYS.iter().map(|it| format!("{}.{}", it.section, it.key));
     let keys: Vec<_> = keys.chain(GROUP_KEYS.map(str::to_owned)).collect();
-    let accepted = format!("{}; ports and addresses have fields of their own", keys.join(", "));
+    let accepted = format!(
+        "{}; ports and addresses have fields of their own, and the other keys of group.N.ini belong in spec.local.settings of a Group",
+        keys.join(", ")
+    );
     PlanError::field(field, "a key that a manifest may not set", &accepted)
 }
 
