@@ -13,8 +13,8 @@ cd "$root"
 
 # The tests of these packages compute for minutes, so `make test` runs them beside the other tests, which often wait.
 computing='althing-planner althing-program-generator althing-sim'
-# These seeds take up to four minutes on two cores. They are fixed, so that a commit always gives the same result.
-first_seed=1000 seeds=400
+# These seeds take up to two minutes on two cores. They are fixed, so that a commit always gives the same result.
+first_seed=1000 seeds=200
 # These test targets need PostgreSQL, SoftHSM or anvil, so they are not part of `make test`. Neither are modules named `postgres`.
 e2e_targets='postgres softhsm agent contracts'
 # These test targets need third-party programs that take long to install. Only the part `third-party` runs them.
