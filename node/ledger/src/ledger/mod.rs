@@ -17,6 +17,7 @@ mod net_changes;
 mod oldest;
 mod open;
 mod proof;
+mod protect;
 mod prune;
 mod read;
 mod recent;
