@@ -8,7 +8,7 @@
 //!          └─▶ amop ◀─▶ peers
 //! ```
 //!
-//! The path `/group/<id>` serves that group as an Ethereum chain, and `/` serves the node's default group. FISCO's
+//! The path `/group/<id>` or `/group/<name>` serves that group as an Ethereum chain, and `/` serves the node's default group. FISCO's
 //! methods take the group as a parameter, and work at every path. Administrative methods need the admin certificate of
 //! the node's agency or, on a loopback port without TLS, the [`AdminToken`].
 //!

@@ -114,6 +114,10 @@ impl NodeBackend for NodeRpc {
         }
     }
 
+    fn group_named(&self, name: &str) -> Option<GroupId> {
+        self.inputs.groups.names.find(name)
+    }
+
     fn default_group(&self) -> Option<GroupId> {
         self.inputs.default_group.or_else(|| self.inputs.groups.lowest())
     }

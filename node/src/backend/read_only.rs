@@ -11,11 +11,12 @@ use althing_types::{GroupId, NodeId};
 use super::group::GroupRpc;
 use super::node::client_version;
 use crate::VERSION;
-use crate::group::Group;
+use crate::group::{Group, GroupNames};
 
 /// The implementation of the RPC server's `NodeBackend` for a read-only node.
 pub(crate) struct ReadOnlyRpc {
     pub(crate) groups: BTreeMap<GroupId, Arc<Group>>,
+    pub(crate) names: GroupNames,
     /// The group at the path `/` of the node that wrote the backups, if its configuration names one.
     pub(crate) default_group: Option<GroupId>,
     pub(crate) own: NodeId,
@@ -32,6 +33,10 @@ impl NodeBackend for ReadOnlyRpc {
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.groups.get(&id).ok_or(GroupUnavailable::Missing(id))?;
         Ok(Arc::new(GroupRpc::new(Arc::clone(group), None)))
+    }
+
+    fn group_named(&self, name: &str) -> Option<GroupId> {
+        self.names.find(name)
     }
 
     fn default_group(&self) -> Option<GroupId> {

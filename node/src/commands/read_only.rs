@@ -27,7 +27,7 @@ use crate::app::{rpc_limits, version_suffix_of};
 use crate::backend::client_threads::ClientThreads;
 use crate::backend::read_only::ReadOnlyRpc;
 use crate::commands::scratch::Scratch;
-use crate::group::{Group, wait_closed};
+use crate::group::{Group, GroupNames, wait_closed};
 use crate::metrics::NodeMetrics;
 use crate::os::clock::Clock;
 use crate::os::descriptors;
@@ -113,15 +113,17 @@ impl ReadOnlyNode {
         let metrics = NodeMetrics::register(&mut Registry::default());
         let (replicas, folders): (Vec<_>, Vec<_>) = self.ledgers.lock().drain(..).unzip();
         let mut groups = BTreeMap::new();
+        let names = GroupNames::default();
         for open in replicas {
             let id = open.id();
+            names.set(id, open.spec().config.name.clone());
             // A group rewrites this file when it stops, so it must not be that of the node whose backups these are.
             let checkpoint_file = open.spec().folder.join(CheckpointFile::name(id));
             let key = Arc::clone(&self.key);
             let group = Group::start(open, metrics.group(id), key, None, Clock::start(), checkpoint_file);
             groups.insert(id, group.with_context(|| format!("start group {id}"))?);
         }
-        let served = runtime.block_on(self.answer(config, groups.clone(), listening));
+        let served = runtime.block_on(self.answer(config, groups.clone(), names, listening));
         for group in groups.into_values() {
             group.stop();
             wait_closed(group);
@@ -134,6 +136,7 @@ impl ReadOnlyNode {
         &self,
         config: &NodeConfig,
         groups: BTreeMap<GroupId, Arc<Group>>,
+        names: GroupNames,
         listening: impl FnOnce() -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
@@ -141,6 +144,7 @@ impl ReadOnlyNode {
         let mut registry = Registry::default();
         let backend = ReadOnlyRpc {
             groups,
+            names,
             default_group: config.rpc.default_group,
             own: self.id(),
             chain_id: config.chain.id,

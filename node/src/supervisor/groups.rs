@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::info;
 
 use crate::backup::BackupMetrics;
-use crate::group::{Group, wait_closed};
+use crate::group::{Group, GroupNames, wait_closed};
 use crate::supervisor::lifecycle::RequestedState;
 use crate::supervisor::startup_tasks::StartupTasks;
 use crate::supervisor::stores::Stores;
@@ -26,6 +26,7 @@ pub struct Groups {
     state: RwLock<State>,
     /// Notified when a group is added or removed.
     changed: Notify,
+    pub(crate) names: GroupNames,
     pub(crate) startup_tasks: StartupTasks,
     pub(crate) stores: Stores,
     pub(crate) backup_metrics: BackupMetrics,
@@ -65,6 +66,9 @@ impl Groups {
     /// Marks a group as stopped or removed by an administrator. The caller must still stop it.
     pub(crate) fn deactivate(&self, id: GroupId, requested: RequestedState) {
         self.close(id);
+        if requested == RequestedState::Deleted {
+            self.names.set(id, None);
+        }
         let mut state = self.state.write();
         state.running.remove(&id);
         state.failed.remove(&id);

@@ -143,6 +143,7 @@ impl Supervisor {
     pub(crate) fn forget(&self, id: GroupId) -> bool {
         let has_failed = self.groups.forget(id);
         if has_failed {
+            self.groups.names.set(id, None);
             self.metrics.group(id).halted(false);
             info!(group = %id, "the files of group {id}, which did not start, are gone");
         }
@@ -221,6 +222,7 @@ impl Supervisor {
     /// background, because it needs an external database, a restore or a migration.
     fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenReplica>> {
         let mut spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
+        self.groups.names.set(id, spec.config.name.clone());
         let env = Environment {
             metrics: Arc::new(self.metrics.group(id)),
             ..environment(&spec, &self.suite, self.disk_key.engines()?.clone(), self.clock)

@@ -154,17 +154,17 @@ pub enum GroupUnavailable {
     #[error("the token is valid, but the permission read of group {0} {AGENCY_MISSING}")]
     AgencyNotPermitted(GroupId),
     /// The client's bearer token is for other groups.
-    #[error("the token is not for group {0}; request one that is")]
+    #[error("the token is not for group {0}; request one that is (`althing app admit`)")]
     NotInToken(GroupId),
 }
 
 /// The advice in the error message for a client that lacks the read permission.
-pub(crate) const HOW_TO_READ: &str = "send a token (`althing token create`) of an agency that the permission names to a node of that \
+pub(crate) const HOW_TO_READ: &str = "send a token (`althing app admit`) of an agency that the permission names to a node of that \
     agency, or show a client certificate that the permission names; a vote of the committee can add an agency or a certificate";
 
 /// The end of the message for a token whose agency may not read a group.
-pub(crate) const AGENCY_MISSING: &str = "does not name this node's agency, so no token can read it here; add agency/NAME to the \
-    permission Read in spec.agreed.permissions of the Group";
+pub(crate) const AGENCY_MISSING: &str = "does not name this node's agency, so no token can read it here; `althing app admit` \
+    proposes to add agency/NAME to the permission Read in spec.agreed.permissions of the Group";
 
 /// The RPC server's interface to the node as a whole: its groups, peers and status.
 pub trait NodeBackend: Send + Sync {
@@ -173,6 +173,8 @@ pub trait NodeBackend: Send + Sync {
     /// Returns the backend of a group, or the reason why it is unavailable. It is called for every request, and must
     /// not block.
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable>;
+    /// Returns the group with this name, even if it is not running. Returns `None` if no group or several have it. Must not block.
+    fn group_named(&self, name: &str) -> Option<GroupId>;
     /// Returns the group that is served at the path `/`, if any. Must not block.
     fn default_group(&self) -> Option<GroupId>;
     /// Returns the program's version and build information. Must not block.

@@ -30,11 +30,20 @@ pub(crate) fn prepare(
     let path = match Path::parse(request.uri().path()) {
         Some(Path::Default) => None,
         Some(Path::Group(id)) => Some(id),
+        Some(Path::Named(name)) => Some(connection.context.node.group_named(name).ok_or_else(|| {
+            // The other groups are not listed, because the client has not shown that it may read them.
+            let message = format!(
+                "the name {name} selects no group on this node; `althing status` lists the groups and their nodes"
+            );
+            not_found(&RpcError::new(NOT_FOUND, message))
+        })?),
         None => {
             let found = shortened(request.uri().path(), 80);
             return Err(not_found(&RpcError::new(
                 NOT_FOUND,
-                format!("path {found:?} is not served; / is the default group and /group/<id> the group with that id"),
+                format!(
+                    "path {found:?} is not served; / is the default group, and /group/<id> or /group/<name> selects a group"
+                ),
             )));
         }
     };

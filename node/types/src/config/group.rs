@@ -8,6 +8,8 @@ use crate::NodeId;
 /// block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
+    /// The name under which this node serves the group, besides its number (`[group] name`).
+    pub name: Option<String>,
     /// The minimum average time in milliseconds from one proposal to the next, unless the next block is full (`[consensus]
     /// min_block_generation_time`). The default is 100 (ADR 0040).
     pub min_block_generation_ms: u64,
@@ -42,6 +44,7 @@ pub struct GroupConfig {
 impl Default for GroupConfig {
     fn default() -> Self {
         Self {
+            name: None,
             min_block_generation_ms: 100,
             block_burst: 100,
             tx_pool: TxPoolConfig::default(),

@@ -3,7 +3,7 @@
 use super::ConfigError;
 use super::group::{FlowLimits, GroupConfig, Retention, StorageEngine, SyncConfig, TxPoolConfig};
 use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
-use crate::ini_file::syntax::{boolean, choice, number, parsed, thousandths};
+use crate::ini_file::syntax::{Syntax, boolean, choice, number, parsed, thousandths};
 use crate::ini_file::{IniFile, IniWriter};
 
 /// Parses the text of a `group.N.ini`. `file_name` is used only in error messages.
@@ -37,6 +37,12 @@ pub fn without_allowlist(text: &str) -> String {
     [before, after.unwrap_or_default()].concat()
 }
 
+/// Returns whether `text` can be a group's name. A name begins with a letter, so that it cannot be taken for a number.
+pub fn is_group_name(text: &str) -> bool {
+    let is_allowed = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit() || it == '-';
+    text.len() <= 63 && text.starts_with(|it: char| it.is_ascii_lowercase()) && text.chars().all(is_allowed)
+}
+
 /// Returns a description of every key of `group.N.ini`, for the generated reference page.
 pub fn group_settings() -> Vec<Setting> {
     let mut settings = vec![];
@@ -45,6 +51,7 @@ pub fn group_settings() -> Vec<Setting> {
 }
 
 fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
+    file.unless(c.name.is_none(), &["group"], |s| group(s, c))?;
     file.section(&["consensus"], |s| consensus(s, c))?;
     file.section(&["storage"], |s| storage(s, c))?;
     file.unless(c.retention == Retention::default(), &["retention"], |s| {
@@ -56,6 +63,13 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
     file.unless(c.enable_parallel, &["tx_execute"], |s| tx_execute(s, c))?;
     flow_control(file, &mut c.flow)?;
     file.unless(c.sdk_allowlist.is_empty(), &["sdk_allowlist"], |s| sdk_allowlist(s, c))
+}
+
+#[rustfmt::skip]
+fn group(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
+    let name = Syntax::new("a lowercase letter, and up to 62 more of them, digits or hyphens", |text| is_group_name(text).then(|| text.to_owned()));
+    s.value("name", &mut c.name, name.optional(), "A name by which clients can select the group, at the path `/group/NAME`. In manifests, \
+        the default is the name of the Group.")
 }
 
 #[rustfmt::skip]

@@ -19,7 +19,7 @@ mod table;
 pub use address::{PeerAddress, PeerAddressError};
 pub use conflicts::{ChainSettings, Conflict};
 pub use group::{FlowLimits, GroupConfig, Retention, StorageEngine, StoreConfig, SyncConfig, TxPoolConfig};
-pub use group_file::{group_settings, parse_group_config, render_group_config, without_allowlist};
+pub use group_file::{group_settings, is_group_name, parse_group_config, render_group_config, without_allowlist};
 pub use ledger_source::{Available, LedgerSource};
 pub use node::{
     Blacklist, ChainConfig, ChannelTls, ClientAuth, EncryptionConfig, GroupPaths, IdentityFiles, KeyProviderConfig,

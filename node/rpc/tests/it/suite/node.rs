@@ -29,6 +29,15 @@ impl NodeBackend for MemoryNode {
         }
     }
 
+    fn group_named(&self, name: &str) -> Option<GroupId> {
+        let id = match name {
+            "trade" => 1,
+            "opening" => 9,
+            _ => return None,
+        };
+        GroupId::try_from(id).ok()
+    }
+
     fn default_group(&self) -> Option<GroupId> {
         self.default
     }

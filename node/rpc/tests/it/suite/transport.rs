@@ -17,6 +17,7 @@ async fn each_group_is_a_chain_of_its_own_at_its_path() {
         ("/", CHAIN_ID),
         ("/group/1", CHAIN_ID),
         ("/group/1/", CHAIN_ID),
+        ("/group/trade", CHAIN_ID),
         ("/group/2", CHAIN_ID + 1),
     ] {
         let answer = server.ask_at(path, "eth_chainId", json!([])).await;
@@ -32,7 +33,9 @@ async fn an_unknown_path_or_group_is_404_with_an_error_that_says_why() {
         ("/group/7", 404, "group 7 does not exist on this node"),
         ("/group/8", 404, "this node is not a member of group 8"),
         ("/group/9", 503, "group 9 is not ready"),
-        ("/group/x", 404, "is not served"),
+        ("/group/opening", 503, "group 9 is not ready"),
+        ("/group/x", 404, "the name x selects no group"),
+        ("/group/X", 404, "is not served"),
         ("/somewhere", 404, "is not served"),
     ] {
         let (found, answer) = server.post(path, body.clone()).await;

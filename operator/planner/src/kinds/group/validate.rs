@@ -90,7 +90,8 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         template::check_annotations("spec.local.service.annotations", &service.annotations)?;
         template::check_networks("spec.local.service.clientNetworks", &service.client_networks)?;
     }
-    let config = group_config(&local.settings)?;
+    let mut config = group_config(&local.settings)?;
+    config.name.get_or_insert_with(|| name.to_string());
     Ok(ValidatedGroup {
         name: name.clone(),
         id,
