@@ -12,7 +12,7 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, link, lock_out, members, proof,
+    ExitStatus, app, backup, bridge, describe_error, doctor, fisco_console, founding, link, lock_out, members, proof,
     recover, state, store, token, vote,
 };
 
@@ -103,6 +103,9 @@ pub enum Command<P: Program> {
     /// Run the commands of FISCO's console
     #[command(after_help = fisco_console::ABOUT)]
     Console(fisco_console::ConsoleArgs),
+    /// Admit an application to a closed group
+    #[command(subcommand)]
+    App(app::Command<P::FoundingOptions>),
     /// Issue and revoke bearer tokens for applications
     #[command(subcommand)]
     Token(token::Command<P::FoundingOptions>),
@@ -172,6 +175,15 @@ impl<P: Program> Command<P> {
             }
             Self::Console(args) => {
                 return fisco_console::run(open(Selection::Namespace).await?, args, format).await;
+            }
+            Self::App(app::Command::Admit { args, common }) => {
+                let workspace = async {
+                    Ok(founding::Workspace::new(
+                        open(Selection::Founding(common)).await?,
+                        common,
+                    ))
+                };
+                Box::pin(app::admit(open(Selection::Namespace).await?, workspace, args, format)).await
             }
             Self::Token(token::Command::Create(args)) => {
                 token::create(&*open(Selection::Namespace).await?, args, format).await

@@ -30,7 +30,7 @@
 //! - `backup` backs up and restores ledgers, `rehearsal` judges and reports trial restores, and `store` verifies external databases.
 //! - `fisco_console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect
 //!   with.
-//! - `token` issues and revokes the bearer tokens with which other applications connect.
+//! - `token` issues and revokes the bearer tokens with which other applications connect, and `app` also permits their accounts.
 //! - `lock_out` replaces an agency's keys after a break-in, and `revocation` has the steps that it shares with `token`.
 //! - `import` generates manifests and snapshots from FISCO's node folders, and accounts from other nodes' genesis files.
 //! - `link` opens links to other groups, and relays their messages.
@@ -51,6 +51,7 @@
 #[cfg(test)]
 extern crate self as althing_cli;
 
+pub mod app;
 pub mod backend;
 pub mod backup;
 pub mod bridge;

@@ -50,23 +50,24 @@ pub enum Command<F: Args> {
 pub struct CreateArgs {
     /// Who gets the token, such as explorer; limits and the audit log use this name
     #[arg(value_name = "SUBJECT", value_parser = subject)]
-    subject: String,
+    pub(crate) subject: String,
     /// The agency whose nodes accept the token [default: the only one here]
     #[arg(long = "as", value_name = "AGENCY")]
-    agency: Option<String>,
+    pub(crate) agency: Option<String>,
     /// What the token permits
     #[arg(long, value_enum, default_value_t = RoleArg::Read)]
-    role: RoleArg,
+    pub(crate) role: RoleArg,
     /// Limit the token to this group, by name or number; may be given several times [default: all that the agency may read]
     #[arg(long = "group", value_name = "GROUP")]
-    groups: Vec<String>,
+    pub(crate) groups: Vec<String>,
     /// The token's lifetime, such as 90m, 12h or 30d; at most 366d
     #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = crate::lifetime::parse)]
-    expires_in: SignedDuration,
+    pub(crate) expires_in: SignedDuration,
 }
 
+/// The values of `--role`.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum RoleArg {
+pub(crate) enum RoleArg {
     /// Queries and subscriptions
     Read,
     /// Transactions too
@@ -85,7 +86,8 @@ pub struct RevokeArgs {
     agency: Option<String>,
 }
 
-fn subject(text: &str) -> Result<String, String> {
+/// Parses the name of a token's holder.
+pub(crate) fn subject(text: &str) -> Result<String, String> {
     let accepted = || format!("accepted: 1 to {NAME_BYTES_MAX} bytes of printable text");
     is_name(text).then(|| text.to_owned()).ok_or_else(accepted)
 }
@@ -97,11 +99,19 @@ fn subject(text: &str) -> Result<String, String> {
 /// Fails if the agency or a group is unknown, the lifetime is out of range, the agency's key cannot be read, or none of
 /// the agency's nodes records the token.
 pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) -> anyhow::Result<bool> {
-    let manifests = backend.applied().await?;
-    let content = content(&manifests, args, Timestamp::now(), getrandom::u64()?)?;
+    issue(backend, &prepare(&backend.applied().await?, args)?, format).await
+}
+
+/// Returns the content of a new token. Fails if the agency or a group is unknown, or the subject is revoked.
+pub(crate) fn prepare(manifests: &NamespaceManifests, args: &CreateArgs) -> anyhow::Result<AgencyToken> {
+    content(manifests, args, Timestamp::now(), getrandom::u64()?)
+}
+
+/// Signs a token, has the agency's nodes record it, and prints it.
+pub(crate) async fn issue(backend: &dyn Backend, content: &AgencyToken, format: Format) -> anyhow::Result<bool> {
     let agency = &content.agency;
     let token = content.sign(&backend.key(Identity::Admin(AgencyName::new(agency)?)).await?.to_pem())?;
-    let recorded_by = record(backend, &content).await?;
+    let recorded_by = record(backend, content).await?;
     let id = Revocation::Id(content.id());
     if format == Format::Json {
         let report = json!({
@@ -114,10 +124,13 @@ pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) ->
         });
         return output::json(&report).map(|()| true);
     }
+    let groups = match &content.rights.groups {
+        Some(groups) => Vec::from_iter(groups.iter().map(|id| format!("group {id}"))).join(" and "),
+        None => format!("groups that everybody may read, or whose `read` permission names agency/{agency}"),
+    };
     output::line_to_stderr(&format!(
-        "The nodes of {agency} accept this token until {}, for groups that everybody may read, or whose `read` permission names \
-         agency/{agency}. The token is not stored anywhere, but its creation is in the audit log of {}. To revoke it, use the \
-         command token revoke {id}",
+        "The nodes of {agency} accept this token until {}, for {groups}. The token is not stored anywhere, but its creation is in the \
+         audit log of {}. To revoke it, use the command token revoke {id}",
         content.expires.strftime("%Y-%m-%d %H:%M UTC"),
         recorded_by.join(", ")
     ));
@@ -324,7 +337,7 @@ fn revoked<'a>(manifests: &'a NamespaceManifests, agency: &str) -> &'a [String] 
 }
 
 /// Returns the id of the group with this name or number.
-fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<GroupId> {
+pub(crate) fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<GroupId> {
     let (_, group) = crate::group_arg::in_manifests(wanted, manifests)?;
     Ok(GroupId::try_from(u32::try_from(group.spec.group_id)?)?)
 }

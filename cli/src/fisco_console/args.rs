@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 /// Arguments of `console`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct ConsoleArgs {
     /// The node to send requests to [default: any that runs the group]
     #[arg(long, value_name = "NODE")]

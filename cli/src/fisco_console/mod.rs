@@ -50,3 +50,4 @@ pub mod decoding {
 pub use args::{ABOUT, ConsoleArgs};
 pub use error::is_missing_history;
 pub use run::run;
+pub(crate) use session::permit_accounts;

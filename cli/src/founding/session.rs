@@ -70,18 +70,23 @@ impl Report {
         if format == Format::Json {
             return output::json(self);
         }
-        let cards = self.proposals.iter().map(|it| card(it, Painter::for_stdout()));
+        output::text(&self.text(Painter::for_stdout(), phrase_label))
+    }
+
+    /// Formats the report for a terminal.
+    pub(crate) fn text(&self, paint: Painter, phrase_label: &str) -> String {
+        let cards = self.proposals.iter().map(|it| card(it, paint));
         let written: Vec<_> = self.written.iter().map(|it| it.display().to_string()).collect();
         let written = (!written.is_empty()).then(|| format!("Written, for Git: {}", written.join(", ")));
         let notes = written.iter().chain(&self.notes).flat_map(|note| wrap(note, WIDTH));
         let phrase = self.phrase.iter().map(|it| format!("{phrase_label}:\n  {it}"));
         // Not wrapped, so that a command can be copied.
         let next = self.next.iter().map(|it| format!("Next, {it}"));
-        let groups = render::endpoint_table(&self.groups, Painter::for_stdout());
+        let groups = render::endpoint_table(&self.groups, paint);
         let groups = (!groups.is_empty()).then(|| format!("\n{}", groups.trim_end()));
         let lines = cards.chain(notes).chain(phrase).chain(groups);
         let lines = lines.chain([String::new()]).chain(next);
-        output::text(&lines.map(|line| line + "\n").collect::<String>())
+        lines.map(|line| line + "\n").collect()
     }
 }
 

@@ -25,7 +25,10 @@ const HEADINGS: [(&str, &[&str]); 7] = [
             "bundle",
         ],
     ),
-    ("Connect applications", &["token", "sdk", "console", "proof", "link"]),
+    (
+        "Connect applications",
+        &["app", "token", "sdk", "console", "proof", "link"],
+    ),
     (
         "Back up and repair",
         &[

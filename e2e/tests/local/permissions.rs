@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Page, Shell, repository};
+use althing_e2e::{MACHINE_FUNCTIONS, Page, Shell, repository};
 
 use crate::room;
 
@@ -53,6 +53,26 @@ true
 deploy (change 1): agency/bank-a, agency/bank-b
 regulator has no seat
 ";
+
+/// Checks that the refusals name `app admit`, and that the command obtains a permission that the agency lacks by a vote.
+const ADMISSION_CHECKS: &str = r#"
+url=http://token:$token@127.0.0.1:8545/group/payments
+refused 'althing app admit' cast chain-id --rpc-url http://127.0.0.1:8545/group/payments
+stranger=$(cast wallet new | awk '/^Private key/ { print $3 }')
+refused 'may not send.*althing app admit' cast send --rpc-url $url --private-key $stranger $account
+reader=$(althing app admit reports --as bank-a --group payments)
+refused 'only read.*althing app admit' cast send --rpc-url http://token:$reader@127.0.0.1:8545/group/1 --private-key $key $account
+
+sed -i 's/approval: Manifest/approval: Manual/' banks/agencies.yaml
+althing up -f banks
+admit="althing app admit audit --as regulator --group payments --account $(cast wallet address $stranger) --deploy"
+refused 'must first give regulator the permission to send and to deploy' $admit
+eventually 'althing approvals | grep agency/regulator'
+id=$(althing approvals -o json | sed -n 's/^    "id": "\(.*\)",$/\1/p')
+for bank in bank-a bank-b bank-c; do althing vote $id --as $bank; done
+token=$($admit)
+cast send --rpc-url http://token:$token@127.0.0.1:8549/group/payments --private-key $stranger --create 0x00
+"#;
 
 fn section(heading: &str) -> Page {
     let page = Page::read("guides/access-control.md").unwrap();
@@ -106,4 +126,17 @@ async fn a_regulator_reads_a_group_that_strangers_cannot_use() {
     let said = follow(&shell, &page.commands().unwrap()).await;
     assert_eq!(said, page.blocks("text").unwrap().concat());
     assert_eq!(follow(&shell, REGULATOR_CHECKS).await, REGULATOR_RESULTS);
+}
+
+#[tokio::test]
+async fn one_command_admits_an_application() {
+    let _room = room::enter().await;
+    let shell = Shell::new().unwrap();
+    shell.install("cast", &repository().join(CAST)).unwrap();
+    let page = Page::read("guides/applications.md").unwrap();
+    let page = page.section("## Admit an application to a closed group").unwrap();
+    let script = [MACHINE_FUNCTIONS, &page.commands().unwrap(), ADMISSION_CHECKS];
+    let said = follow(&shell, &script.concat()).await;
+    let success = page.blocks("text").unwrap().concat();
+    assert_eq!(said.matches(&success).count(), 2, "{said}");
 }

@@ -30,8 +30,8 @@ pub(crate) enum DenialReason {
     Deployment(Address),
     /// The permission has not been granted to this account.
     #[error(
-        "account {1:#x} may not {0}: permission {0} of this group does not admit it; a vote of the committee or an administrator of \
-         the permission can add it"
+        "account {1:#x} may not {0}: permission {0} of this group does not admit it; an administrator of the permission can add \
+         it (althing app admit), and so can a vote of the committee"
     )]
     Unlisted(Permission, Address),
     /// A contract tried to create another for a signer who may not deploy. Only contracts that governance has
@@ -137,7 +137,7 @@ mod tests {
                 "account A is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)",
                 "contract A is frozen; one of its managers can unfreeze it, unless a vote froze it, and so can a vote of the committee (unfreeze of 0x1007)",
                 "account A may not deploy contracts; a vote of the committee (grantOperator of 0x1008, or insert of _sys_tables_ at 0x1005) can permit it",
-                "account A may not send: permission send of this group does not admit it; a vote of the committee or an administrator of the permission can add it",
+                "account A may not send: permission send of this group does not admit it; an administrator of the permission can add it (althing app admit), and so can a vote of the committee",
                 "account A may not deploy, and contract A is no factory in permission deploy of this group; a vote of the committee can add either",
                 "account A may not write to contract A, pay it, or make it send coins, emit events or change other contracts; one of its managers can permit it (grantWrite of 0x1005)",
                 "the call to contract A came through A, which is not one of its writers; call the contract directly, or have one of its managers add that address if it is trusted (grantWrite of 0x1005)"

@@ -49,7 +49,9 @@ impl Session {
         if self.access.token_allows(Role::Send, group) {
             return Ok(());
         }
-        let message = format!("the token may only read group {group}; request one with the role send");
+        let message = format!(
+            "the token may only read group {group}; request one with the role send (`althing app admit --account`)"
+        );
         let refusal = RpcError::new(UNAUTHORIZED, message);
         self.audit_refusal(&refusal);
         Err(refusal)

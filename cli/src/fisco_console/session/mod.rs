@@ -45,6 +45,7 @@ use super::table::Action;
 use super::{abi, help};
 use crate::backend::{Backend, RunningNode};
 use crate::status::NamespaceIndex;
+pub(crate) use permissions::permit_accounts;
 
 /// The state that the console keeps between commands: the selected node, group and signing account.
 pub(super) struct Session {

@@ -4,22 +4,25 @@
 //! of permitted accounts without further votes.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use alloy_sol_types::SolCall;
 use althing_governance::abi::Lists::{addAccountsCall, listAccountsCall, removeAccountsCall};
 use althing_governance::fisco_abi::PERMISSION;
 use althing_governance::{Governance, Subject, Value, abi};
 use althing_planner::governance::ChainView;
+use althing_planner::name::AgencyName;
 use althing_planner::permissions::of_name;
-use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
-use anyhow::Context;
+use althing_types::{Address, GroupId};
+use anyhow::{Context, anyhow};
 use serde_json::json;
 
 use super::Session;
 use super::admitted::Admissions;
-use crate::backend::RunningNode;
+use crate::backend::{Backend, RunningNode};
 use crate::fisco_console::answer::{Answer, Reply};
+use crate::fisco_console::args::ConsoleArgs;
 use crate::fisco_console::argument::{Argument, texts};
 use crate::fisco_console::contract::Call;
 use crate::fisco_console::error::Refusal;
@@ -28,6 +31,24 @@ use crate::fisco_console::table::PermissionAction;
 /// The maximum number of accounts that one transaction adds to or removes from the list of permitted accounts that a
 /// permission's administrator maintains. This many fit within the lowest gas limit that a group can have.
 const ACCOUNTS_AT_ONCE: usize = 100;
+
+/// Puts `accounts` on the list that `agency` keeps for `permission` in `group`, and waits until that is committed.
+pub(crate) async fn permit_accounts(
+    backend: Arc<dyn Backend>,
+    group: GroupId,
+    agency: &AgencyName,
+    permission: Permission,
+    accounts: &[Address],
+) -> anyhow::Result<()> {
+    let options = ConsoleArgs {
+        group: Some(group.to_string()),
+        agency: Some(agency.to_string()),
+        ..ConsoleArgs::default()
+    };
+    let session = Session::new(backend, &options)?;
+    let listed = session.change_list(permission, accounts, true).await;
+    listed.map(drop).map_err(|refusal| anyhow!(refusal.printable()))
+}
 
 impl Session {
     pub(super) async fn permission(&self, action: PermissionAction, arguments: &[Argument]) -> Result<Reply, Refusal> {
