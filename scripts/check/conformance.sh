@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tools and test suites of others against a consortium of this script's own (docs/contributing/conformance/).
 #
-#   scripts/check/conformance.sh tools          libraries and deployment tools on an idle group
+#   scripts/check/conformance.sh tools          libraries, deployment tools and an indexer on idle groups
 #   scripts/check/conformance.sh openzeppelin   OpenZeppelin's tests of votes and governors, on a group and on anvil
 #   scripts/check/conformance.sh                both
 #
@@ -66,8 +66,11 @@ npm_packages() {
 
 tools() {
   step 'npm packages of the tools' npm_packages tools
-  step 'two groups of four sealers' start_consortium tools
-  step 'tools on idle groups' node "$suites/tools/run.mjs" "$endpoint" "$venv/bin/python" "$folder"
+  step 'npm packages of Hardhat 3' npm_packages tools/hardhat3
+  step 'npm packages of Ponder' npm_packages tools/ponder
+  step 'three groups of four sealers' start_consortium tools
+  ALTHING=$programs/althing ALTHING_STATE=$folder/state ALTHING_PORT_OFFSET=$offset step 'tools on idle groups' \
+    node "$suites/tools/run.mjs" "$endpoint" "$venv/bin/python" "$folder"
   stop_consortium
 }
 

@@ -1,4 +1,4 @@
-# Two groups of the same four sealers, which differ in the heartbeat only.
+# Three groups of the same four sealers. The first two differ in the heartbeat only, and the third needs a token.
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata: { name: conformance, namespace: conformance }
@@ -61,3 +61,17 @@ spec:
       seats: [{ agency: agency, weight: 1 }]
       threshold: 50
     predeploys: [Multicall3, Create2]
+---
+apiVersion: althing.dev/v1alpha1
+kind: Group
+metadata: { name: closed, namespace: conformance }
+spec:
+  consortium: conformance
+  groupId: 3
+  genesis:
+    timestamp: "2026-01-01T00:00:00Z"
+    sealers: [node-0, node-1, node-2, node-3]
+    committee:
+      seats: [{ agency: agency, weight: 1 }]
+      threshold: 50
+    permissions: { read: [agency/agency], send: [everybody], deploy: [everybody] }
