@@ -26,14 +26,15 @@ async fn the_sample_is_healthy_and_takes_a_transaction_and_a_second_group() {
     let findings = run("althing doctor -o json || true").await;
     assert!(!findings.contains("PowerConcentrated"), "{findings}");
 
-    // The sample runs on other ports here, so the URL comes from the output of `up`.
+    let promised = readme.section("## Try it").unwrap().blocks("text").unwrap().concat();
+    assert!(summary.contains(&promised), "{promised} is not in:\n{summary}");
+
+    // The sample runs on other ports here, so the URL comes from the output of `up`. The README selects the group by its name.
     let url = summary.split_whitespace().find(|word| word.ends_with("/group/1"));
-    let try_it = readme.section("## Try it").unwrap();
-    let commands = &try_it.blocks("sh").unwrap()[1];
-    let output = run(&commands.replace("http://127.0.0.1:8545/group/1", url.unwrap())).await;
-    for expected in try_it.blocks("text").unwrap()[0].lines().filter(|line| *line != "…") {
-        assert!(output.contains(expected), "{expected} is not in:\n{output}");
-    }
+    let url = url.unwrap().replace("/group/1", "/group/trade");
+    let send = |request: &str| format!("curl -sS -d @sample/requests/{request}.json {url}\n");
+    let output = run(&(send("send") + &send("receipt"))).await;
+    assert!(output.contains(r#""status":"0x1""#), "{output}");
 
     let manifest = &readme.blocks("yaml").unwrap()[0];
     std::fs::write(shell.folder().join("sample/payments.yaml"), manifest).unwrap();

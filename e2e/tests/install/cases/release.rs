@@ -79,11 +79,9 @@ pub(crate) async fn archive_runs_the_first_tutorial_in_a_clean_debian(_site: &Si
     let output = in_clean_debian(&(installation()? + &script(&steps))).await?;
     check(&steps, &output)?;
 
-    // The shortest way to a receipt is the README's, with `althing up` in the place of `make up`.
-    let requests = Page::read("../README.md")?
-        .section("## Try it")?
-        .blocks("sh")?
-        .remove(1);
+    // This is the shortest way from the archive to a receipt.
+    let sending = Page::read(FIRST_TUTORIAL)?.section("## Send a transaction")?;
+    let requests = sending.blocks("sh")?[..2].concat();
     let requests = requests.lines().map(|line| with_wait_for_receipt(format!("{line}\n")));
     let requests: String = requests.collect();
     let versions =
