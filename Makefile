@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down test test-e2e test-full conformance e2e cluster cluster-down bench screenshot chart sim programs year soak torture record fuzz dist test-release fmt clippy deny audit docs book
+.PHONY: help up down demo test test-e2e test-full conformance e2e cluster cluster-down bench screenshot chart sim programs year soak torture record fuzz dist test-release fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -29,6 +29,12 @@ up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/sample
 
 down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi
+
+demo: ## Build and run the example application until Ctrl-C; needs Node.js
+	@scripts/setup.sh build demo
+	@echo; echo '=== building althing and althing-node; the first build takes several minutes'
+	@cargo build --locked -p althing-local -p althing-node
+	@PATH="$(abspath $(BIN)):$$PATH" examples/shipment/demo.sh
 
 test: ## Run the lints and the tests that need only what `make up` needs
 	@scripts/test.sh test
@@ -61,7 +67,7 @@ bench: ## Run the benchmarks of bench/README.md; PART=throughput|compare (with B
 	@scripts/bench.sh $(or $(PART),all) $(BENCH_ARGS)
 
 screenshot: ## Take the pictures of the web console from the samples; their ports must be free
-	@scripts/setup.sh build browser npm
+	@scripts/setup.sh build browser npm demo
 	@cargo build --locked -p althing-local -p althing-node
 	@scripts/docs/screenshot.sh $(BIN)
 

@@ -61,7 +61,7 @@ ended() {
   for pid in "${begun_pids[@]}"; do kill -- -"$pid" 2>/dev/null || true; done
   rm -f "${begun_logs[@]}"
   if [ "$(id -u)" -eq 0 ] && [ -n "${SUDO_UID:-}" ]; then
-    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/{js,browser,zk,caliper,hyperlane,azurite}/node_modules} 2>/dev/null || true
+    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,examples/shipment,e2e/clients/{js,browser,zk,caliper,hyperlane,azurite}/node_modules} 2>/dev/null || true
     # The files of a running cluster belong to its programs.
     [ -O "$HOME" ] || find "$HOME"/{.cargo,.rustup,.npm,go,.cache/go-build,.cache/pip} "$cache" -path "$cache/cluster/state/*" -prune -o \
       -user root -exec chown --no-dereference "$SUDO_UID:$SUDO_GID" {} + 2>/dev/null || true

@@ -2,6 +2,7 @@
 # Installs the named parts on Debian 12. Each target of make asks for the parts that it needs, and nothing is installed twice.
 #
 #   scripts/setup.sh build     what compiling and running needs (make up)
+#   scripts/setup.sh demo      the npm packages of the example application (make demo)
 #   scripts/setup.sh deny      cargo-deny, which needs no root (make test)
 #
 # make test-e2e also needs these, and e2e/third-party.txt says which case needs which:
@@ -442,6 +443,7 @@ for part in "$@"; do
     ethclient) step "Go modules (go-ethereum's ethclient)" go_client ;;
     browser) browser ;;
     npm) step 'npm packages (ethers, viem, web3.js, Foundry, contracts)' npm_packages ;;
+    demo) step 'npm packages (the example application)' npm_packages ../../examples/shipment ;;
     solc) fisco_compilers ;;
     java) java ;;
     java-older) older_java_sdks ;;

@@ -11,7 +11,7 @@ for company in BANK CARRIER EXPORTER IMPORTER; do export "${company}_URL=http://
 
 npm run --silent build &
 compiler=$!
-mkdir -p "$DATA"
+mkdir -p -m 700 "$DATA"
 # Votes are written into the manifests, so the consortium runs from a copy.
 [ -d "$DATA/manifests" ] || cp -r manifests "$DATA/manifests"
 trap 'althing down' EXIT

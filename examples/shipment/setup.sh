@@ -34,6 +34,8 @@ admit() {
 } >"$DATA/secrets.env"
 
 [ ! -f "$DATA/contracts.json" ] || exit 0
+# An interrupted run may have left these files, and althing does not overwrite them.
+rm -f "$DATA"/*.offer "$DATA/genesis.json"
 status=$(althing status -o json)
 relayer=$(field 'it.groups.flatMap((group) => group.relayers ?? [])[0].account' <<<"$status")
 for group in trade deal; do althing console --group "$group" --as exporter addPermittedAccounts send "$relayer"; done
