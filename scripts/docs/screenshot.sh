@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the pictures of the web console in docs/images from the running samples, in about three minutes.
+# Takes the pictures of the web console and of the example application in docs/images, in about six minutes.
 #
 #   scripts/docs/screenshot.sh PROGRAMS   with `althing` and `althing-node` of that folder; ALTHING_PORT_OFFSET moves the ports
 set -euo pipefail
@@ -35,3 +35,8 @@ take_picture picture_vote.mjs vote.png
 start_sample four-agencies
 althing console --as agency-a addObserver node-4 >/dev/null
 take_picture picture_overview.mjs console.png
+
+# The example application's test takes pictures as it goes.
+script=$root/e2e/clients/browser/shipment.mjs
+(cd "$folder" && ALTHING_PICTURES=$folder node "$script" shipment >/dev/null)
+cp "$folder/shipment-importer-1100.png" docs/images/shipment.png

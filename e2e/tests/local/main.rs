@@ -19,6 +19,7 @@ mod command_line;
 mod console;
 mod container;
 mod decisions;
+mod demo;
 mod documents;
 mod encryption;
 mod explorer;
