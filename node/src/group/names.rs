@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use althing_types::GroupId;
 use parking_lot::RwLock;
+use tracing::warn;
 
 /// The setting `[group] name` of each group whose files the node has read.
 ///
@@ -14,7 +15,15 @@ pub(crate) struct GroupNames(RwLock<BTreeMap<GroupId, Option<String>>>);
 impl GroupNames {
     /// Records the name of a group, in place of any earlier one.
     pub(crate) fn set(&self, id: GroupId, name: Option<String>) {
-        self.0.write().insert(id, name);
+        let mut names = self.0.write();
+        if let Some(name) = &name
+            && let Some((other, _)) = names
+                .iter()
+                .find(|(other, it)| **other != id && it.as_ref() == Some(name))
+        {
+            warn!(group = %id, "groups {other} and {id} both have the name {name}, so /group/{name} serves neither; change the setting group.name of one");
+        }
+        names.insert(id, name);
     }
 
     /// Returns the group with this name. Returns `None` if several have it, because a client must not reach the wrong one.

@@ -32,9 +32,8 @@ pub(crate) fn prepare(
         Some(Path::Group(id)) => Some(id),
         Some(Path::Named(name)) => Some(connection.context.node.group_named(name).ok_or_else(|| {
             // The other groups are not listed, because the client has not shown that it may read them.
-            let message = format!(
-                "the name {name} selects no group on this node; `althing status` lists the groups and their nodes"
-            );
+            let message =
+                format!("this node is not a member of a group named {name}; ask one of the group's own nodes");
             not_found(&RpcError::new(NOT_FOUND, message))
         })?),
         None => {

@@ -34,7 +34,7 @@ async fn an_unknown_path_or_group_is_404_with_an_error_that_says_why() {
         ("/group/8", 404, "this node is not a member of group 8"),
         ("/group/9", 503, "group 9 is not ready"),
         ("/group/opening", 503, "group 9 is not ready"),
-        ("/group/x", 404, "the name x selects no group"),
+        ("/group/x", 404, "not a member of a group named x"),
         ("/group/X", 404, "is not served"),
         ("/somewhere", 404, "is not served"),
     ] {
