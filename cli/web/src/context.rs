@@ -31,6 +31,8 @@ pub struct Context {
     pub folder: Option<PathBuf>,
     /// The person who has signed in to a shared console. `status` and `recent` hold only what this person may see.
     pub viewer: Option<Viewer>,
+    /// The public URL of a shared console, without a path. A personal console has no lasting URL.
+    pub origin: Option<String>,
 }
 
 /// A person who has signed in to a shared console.
@@ -57,6 +59,7 @@ impl Context {
             selectors: vec![],
             folder: None,
             viewer: None,
+            origin: None,
         }
     }
 

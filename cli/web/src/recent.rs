@@ -1,9 +1,10 @@
 //! Tracks a group's most recent blocks and its transactions per second. The server's polling loop keeps this data up to
-//! date for the charts and the table of block signers.
+//! date for the charts and the table of block signers. It also notices when a group begins to use FISCO's features.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use althing_cli::status::NamespaceStatus;
+use althing_governance::fisco_abi::{CNS, KV_TABLE_FACTORY, TABLE_FACTORY};
 use althing_types::{GroupId, NodeId};
 use anyhow::Context;
 use jiff::Timestamp;
@@ -11,6 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::backend::Backend;
+use crate::ledger::chain::Listing;
 
 /// The number of recent blocks kept for each group. Fetching a block takes two JSON-RPC calls, so this many fit into
 /// the batch of 100 that every node accepts.
@@ -40,6 +42,8 @@ pub struct Recent {
     pub blocks: VecDeque<Seal>,
     /// The total number of transactions in the ledger.
     pub total: u64,
+    /// Whether a transaction has called FISCO's contracts that create tables or register names.
+    pub uses_fisco: bool,
     /// The number of transactions in each second, keyed by their block's Unix time in seconds.
     by_second: BTreeMap<i64, u64>,
     /// The Unix time, in seconds, from which the transaction counts are known.
@@ -136,13 +140,26 @@ impl Recent {
             ]
         });
         let calls: Vec<_> = calls.collect();
+        let total_before = self.total;
         if !calls.is_empty() {
             let answers: Vec<Value> = backend.call_all(status, group, &calls).await?;
             let seals = answers.as_chunks().0.iter().map(|[header, count]| seal(header, count));
             self.extend(seals.collect::<anyhow::Result<_>>()?, quantity(&totals["txSum"])?);
         }
+        if !self.uses_fisco && self.total != total_before {
+            self.uses_fisco = has_fisco_calls(backend, status, group).await.unwrap_or(false);
+        }
         Ok(())
     }
+}
+
+/// Returns whether a transaction has called a table factory or the contract name service. Nodes always index the
+/// transactions of these contracts (ADR 0083), so the lookup is cheap.
+async fn has_fisco_calls(backend: &Backend, status: &NamespaceStatus, group: GroupId) -> anyhow::Result<bool> {
+    let calls = [TABLE_FACTORY, KV_TABLE_FACTORY, CNS]
+        .map(|account| ("althing_getTransactions", json!([{"account": account, "limit": 1}])));
+    let listings: Vec<Listing> = backend.call_all(status, group, &calls).await?;
+    Ok(listings.iter().any(|it| !it.transactions.is_empty()))
 }
 
 fn quantity(value: &Value) -> anyhow::Result<u64> {

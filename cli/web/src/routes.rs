@@ -10,7 +10,7 @@ use crate::{approvals, bridges, certificates, history, network, overview};
 /// status changes.
 pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explorer::Memory) -> anyhow::Result<Answer> {
     Ok(match cx.path()[..] {
-        [] => overview::page(cx).into(),
+        [] => overview::page(cx, &crate::explorer::latest::card(cx, backend, memory).await).into(),
         ["explorer" | "search" | "tx" | "groups", ..] => crate::explorer::route(cx, backend, memory).await?,
         ["network", ..] => network::route(cx),
         ["bridges", ..] => bridges::route(cx),

@@ -12,6 +12,10 @@ async function shows(page, path, ...wanted) {
   }
 }
 
+/** Returns the texts of some columns of a card's table. */
+const cells = (page, card, columns) =>
+  page.locator(`${card} tbody tr`).evaluateAll((rows, columns) => rows.map((it) => columns.map((at) => it.cells[at].textContent.trim())), columns);
+
 const exported = async (page, path) => (await page.request.get(path.startsWith('/') ? path : `/groups/1/${path}`)).json();
 
 export async function tokensAreDecoded({ page, context, faults }, url) {
@@ -31,12 +35,39 @@ export async function tokensAreDecoded({ page, context, faults }, url) {
   await shows(page, `tx/${deed}`, ['#call dt', 'tokenId'], ['#events dt', 'tokenId']);
   await shows(page, `tx/${batch}`, ['#call .headline', 'safeBatchTransferFrom'], ['#events li', 'TransferBatch']);
   await shows(page, `tx/${note}`, ['#text', '发票 42\n<b>paid</b>\\u202e']);
-  await shows(page, `accounts/${grain}`, ['#facts', 'ERC-20'], ['#facts', 'Grain']);
+  await shows(page, `address/${grain}`, ['#facts', 'ERC-20'], ['#facts', 'Grain']);
   faults.push(...(await examine(page, page.url(), 'token')));
-  await shows(page, `accounts/${BOB}?show=tokens`);
-  const balances = await page.locator('#tokens tbody tr').evaluateAll((rows) => rows.map((it) => [0, 2, 3].map((at) => it.cells[at].innerText.trim())));
-  assert.deepEqual(balances, [['#7', 'ERC-1155', '5'], ['#8', 'ERC-1155', '6'], ['Deeds', 'ERC-721', '1 DEED'], ['Grain', 'ERC-20', '13.5 GRN']]);
+  await shows(page, `address/${BOB}?show=tokens`);
+  const balances = await cells(page, '#tokens', [0, 2, 3]);
+  assert.deepEqual(balances, [['ERC-1155 #7', 'ERC-1155', '5'], ['ERC-1155 #8', 'ERC-1155', '6'], ['Deeds', 'ERC-721', '1 DEED'], ['Grain', 'ERC-20', '13.5 GRN']]);
   faults.push(...(await examine(page, page.url(), 'balances')));
+
+  // The contracts are listed without the account that only received a note, and nothing mentions FISCO's features.
+  const short = (address) => `${address.slice(0, 10)}…${address.slice(-4)}`.toLowerCase();
+  await shows(page, 'contracts');
+  assert.deepEqual(await cells(page, '#deployed', [1, 2]), ['ERC-1155', 'Deeds ERC-721', 'Grain ERC-20'].map((it) => [it, short(owner)]));
+  for (const path of ['contracts', `tx/${payments[0]}`, `address/${owner}`]) {
+    await shows(page, path);
+    assert.doesNotMatch(await page.innerText('main'), /FISCO|CNS|Table|Operator/, path);
+  }
+
+  // These are the addresses of EIP-3091. Wallets write accounts with a checksum.
+  await shows(page, `token/${grain}`, ['#facts', '1000 GRN'], ['#history tbody tr:last-child', 'newly minted']);
+  assert.deepEqual(await cells(page, '#holders', [0, 1]), [[short(owner), '983.5 GRN'], [short(BOB), '13.5 GRN'], [short(CAROL), '3 GRN']]);
+  assert.equal(await page.locator('.partial').count(), 0);
+  await shows(page, `token/${goods.target}?id=8`);
+  assert.deepEqual(await cells(page, '#holders', [1, 2]), [[short(owner), '74'], [short(BOB), '6']]);
+  await mined(deeds.mint(CAROL));
+  await shows(page, `token/${deeds.target}`);
+  assert.deepEqual(await cells(page, '#holders', [0, 1]), [['#1', short(CAROL)], ['#0', short(BOB)]]);
+  await shows(page, `tx/${deed}`);
+  await Promise.all([page.waitForEvent('load'), page.click('#events .token-id')]);
+  assert.deepEqual(await cells(page, '#history', [1, 2]), [[short(owner), short(BOB)], ['newly minted', short(owner)]]);
+  faults.push(...(await examine(page, page.url(), 'nft')));
+  await shows(page, `token/${BOB}`, ['h1', 'Account']);
+  const { blockHash, blockNumber } = await signer.provider.getTransactionReceipt(deed);
+  for (const block of [blockHash, blockNumber]) await shows(page, `block/${block}`, ['#transactions', deed.slice(0, 10)]);
+  await shows(page, `block/${deed}`, ['h1', 'No such block']);
 
   const wallet = await install(context, `0x${'11'.repeat(32)}`, url);
   const chainId = await signer.provider.send('eth_chainId', []);
@@ -49,7 +80,7 @@ export async function tokensAreDecoded({ page, context, faults }, url) {
 export async function listsAreFilteredAndExported({ page, faults }, url) {
   const signer = signerAt(url);
   const { grain, payments } = await payInGrain(signer);
-  await shows(page, `accounts/${grain}`);
+  await shows(page, `address/${grain}`);
   await page.click('#transfers');
   await page.locator('#filter').waitFor();
   const lines = (await download(page, '#export a:has-text("CSV")')).trim().split('\r\n').map((line) => line.split(','));

@@ -35,7 +35,7 @@ async function run() {
   await sees(alice.page, '#group-2', 'group-2');
   alice.faults.push(...(await examine(alice.page, '/', 'shared-overview')));
   // The page updates by itself once the node has the console's token in its policy.
-  await alice.page.goto(`/groups/1/accounts/${grain}`);
+  await alice.page.goto(`/groups/1/address/${grain}`);
   await alice.page.click('#transfers');
   await sees(alice.page, '#events', '12.5 GRN');
   const link = alice.page.url();
@@ -46,6 +46,7 @@ async function run() {
   assert.equal((await ask(alice.page, '/approvals', { method: 'POST', body: 'do=approve' })).status, 405);
   await alice.page.goto('/groups/1/connect');
   await sees(alice.page, '#endpoint', 'https://rpc.example/group/1');
+  await sees(alice.page, '#endpoint', `${origin}/groups/1`);
   alice.faults.push(...(await examine(alice.page, '/groups/1/connect', 'shared-connect')));
   const [cookie] = (await alice.context.cookies(origin)).filter((it) => it.name === '__Host-althing-session');
   assert.ok(cookie.secure && cookie.httpOnly);
@@ -64,7 +65,7 @@ async function run() {
   // Dave lacks the claim for group-1.
   const dave = await signIn('dave', link);
   await sees(dave.page, 'h1', 'Not found');
-  const hidden = ['/groups/1/blocks', '/groups/01/blocks', '/groups/1/events?format=csv', '/groups/1/permissions', '/network/groups/1', '/history?group=1'];
+  const hidden = ['/groups/1/blocks', '/groups/01/blocks', '/groups/1/events?format=csv', '/groups/1/permissions', `/groups/1/token/${grain}`, '/network/groups/1', '/history?group=1'];
   for (const path of hidden) assert.equal((await ask(dave.page, path)).status, 404, path);
   const searches = [payments[0], grain, BOB, '1', 'group'].map((it) => `/search?q=${it}`);
   const open = ['/', '/network', '/network/nodes/node-0', '/certificates', '/approvals', '/history', '/explorer', `/tx/${payments[0]}`];

@@ -5,7 +5,7 @@ const [origin, issuer, group, height, hash] = process.argv.slice(2);
 const browser = await launch();
 const { page } = await watchedPage(browser, [origin, issuer], { ignoreHTTPSErrors: true });
 try {
-  await page.goto(`/groups/${group}/blocks/${height}`, { waitUntil: 'commit' });
+  await page.goto(`/groups/${group}/block/${height}`, { waitUntil: 'commit' });
   await page.fill('[name=login]', 'alice');
   await page.click('button');
   await page.locator('main', { hasText: hash }).waitFor();

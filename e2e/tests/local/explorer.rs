@@ -198,6 +198,19 @@ async fn a_message_is_followed_to_the_other_group_and_back() -> anyhow::Result<(
     assert!(url.as_str().is_some_and(|it| it.ends_with(&hash)), "{url}");
     desk.browser.open("/").await?;
     desk.sees(&[("#group-1 .link", "Link to chain 663879682")]).await;
+
+    // The relayer's calls and their events are housekeeping, except for the execution of the message.
+    for (list, kept, hidden) in [
+        ("transactions", "execute", "accept"),
+        ("events", "MessageExecuted", "Accepted"),
+    ] {
+        let names = format!("#{list} code.function");
+        desk.browser.open(&format!("/groups/2/{list}")).await?;
+        desk.sees(&[(&names, kept)]).await;
+        assert_eq!(desk.browser.count(&format!("{names}:has-text('{hidden}')")).await?, 0);
+        desk.click("#housekeeping a").await;
+        desk.sees(&[(&names, hidden)]).await;
+    }
     Ok(())
 }
 
@@ -232,12 +245,8 @@ async fn transfer_is_decoded(edition: Edition) {
     ])
     .await;
     desk.show(&["call", "Token", &token, "transfer", BOB, "5000"]).await;
-    desk.sees(&[
-        ("#reason", "Grain"),
-        ("#facts", "0x16 RevertInstruction"),
-        ("#facts", "0x0 failure"),
-    ])
-    .await;
+    desk.sees(&[("#reason", "Grain"), ("#facts", "0x16 RevertInstruction")])
+        .await;
 
     desk.click("#facts .named a").await;
     desk.sees(&[("#rights", "agency-a"), ("#transactions tbody", "Creation")])
@@ -291,6 +300,7 @@ async fn lists_are_filtered_and_exported() {
 async fn permissions_are_shown_with_their_history() {
     let _room = room::enter().await;
     let mut desk = Desk::start(Edition::Standard).await;
+    let token = desk.field(&["deploy", "Token", "Grain"], "contractAddress").await;
     desk.console(&["setSystemConfigByKey", "tx_count_limit", "900"]).await;
     desk.console(&["grantOperator", BOB]).await;
     let file = desk.consortium.manifests().join("consortium.yaml");
@@ -326,6 +336,12 @@ async fn permissions_are_shown_with_their_history() {
         "the setting is no permission"
     );
     desk.browser.examine().await.unwrap();
+
+    desk.browser.open(&format!("/groups/1/address/{BOB}")).await.unwrap();
+    desk.browser.sees("#listers", "agency-a").await.unwrap();
+    desk.sees(&[("#facts", "does not prove who owns")]).await;
+    desk.show(&["call", "Token", &token, "transfer", BOB, "25"]).await;
+    desk.sees(&[("#events .affiliated", "listed by agency-a")]).await;
     desk.browser.finish().await.unwrap();
 }
 
@@ -358,11 +374,12 @@ async fn names_events_reasons_and_rows_with_markup_are_text() {
     for (path, selector, text) in [
         ("contracts".to_owned(), "#names td", &*escaped),
         ("transactions".to_owned(), "#transactions .tag", MARKUP),
+        (format!("token/{token}"), "#name", &escaped),
         (format!("tx/{noted}"), "#events dd", &escaped),
         (format!("tx/{refused}"), "#reason", &escaped),
-        (format!("accounts/{token}"), "#name", MARKUP),
+        (format!("address/{token}"), "#name", MARKUP),
         (
-            format!("accounts/{token}?show=read&function=name()"),
+            format!("address/{token}?show=read&function=name()"),
             "#result",
             &escaped,
         ),
@@ -404,7 +421,8 @@ async fn search_finds_all_kinds_and_tables_show_their_rows() {
         desk.console(&[&format!("insert into goods values (top, tea{number})")])
             .await;
     }
-    desk.browser.open("/groups/1/tables").await.unwrap();
+    desk.browser.open("/groups/1/blocks").await.unwrap();
+    desk.click(".tabs a:has-text('Tables')").await;
     for link in [
         "#tables a:has-text('goods')",
         "#table a:has-text('top')",
@@ -418,10 +436,10 @@ async fn search_finds_all_kinds_and_tables_show_their_rows() {
     let block = desk.rpc().block_hash(2).await.unwrap().unwrap().to_string();
     let sealers: Vec<String> = desk.rpc().call("getSealerList", json!([1])).await.unwrap();
     for (text, path) in [
-        ("20", "/groups/1/blocks/20"),
-        (&block, "/groups/1/blocks/2"),
+        ("20", "/groups/1/block/20"),
+        (&block, "/groups/1/block/2"),
         (&hash, &format!("/groups/1/tx/{hash}")),
-        (&asset, &format!("/groups/1/accounts/{asset}")),
+        (&asset, &format!("/groups/1/address/{asset}")),
         (&format!("0x{}", &sealers[0][..8]), "/network/nodes/node-0"),
         ("Node-0", "/network/nodes/node-0"),
         ("agency-a", "/network#agency-agency-a"),
@@ -451,7 +469,7 @@ async fn an_account_is_scanned_until_the_index_is_switched_on() {
     let _room = room::enter().await;
     let mut desk = Desk::start(Edition::Standard).await;
     let token = desk.field(&["deploy", "Token", "Grain"], "contractAddress").await;
-    desk.browser.open(&format!("/groups/1/accounts/{token}")).await.unwrap();
+    desk.browser.open(&format!("/groups/1/address/{token}")).await.unwrap();
     desk.sees(&[
         ("#transactions .aside", "from a scan"),
         ("#transactions td", "Creation"),
@@ -499,7 +517,7 @@ async fn full_blocks_long_inputs_and_many_events_come_in_pages() {
     desk.click("#events [rel=next]").await;
     assert!(!desk.browser.text("#events li .number").await.unwrap().contains("#0"));
     desk.browser
-        .open(&format!("/groups/1/accounts/{token}?show=events"))
+        .open(&format!("/groups/1/address/{token}?show=events"))
         .await
         .unwrap();
     desk.is_small().await;
@@ -528,7 +546,7 @@ async fn full_blocks_long_inputs_and_many_events_come_in_pages() {
     }
     let height = rpc.mined(signed[0].1, PATIENCE).await.unwrap().block_number;
     let height = u64::from_str_radix(&height[2..], 16).unwrap();
-    desk.browser.open(&format!("/groups/1/blocks/{height}")).await.unwrap();
+    desk.browser.open(&format!("/groups/1/block/{height}")).await.unwrap();
     desk.sees(&[("#transactions .aside", "60 transactions"), ("#signers li", "sealed")])
         .await;
     desk.is_small().await;

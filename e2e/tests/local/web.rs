@@ -33,12 +33,24 @@ async fn overview_follows_blocks_and_failures_without_a_reload() {
     let block = transact(&consortium, &nodes[0].rpc(1).unwrap(), "a reader").await;
     browser.sees(HEIGHT, &block.to_string()).await.unwrap();
 
+    browser.sees("h1", "trade").await.unwrap();
+    // An empty transaction is housekeeping.
+    browser.sees("#latest", "No application has sent").await.unwrap();
+    let rpc = nodes[0].rpc(1).unwrap();
+    let owner = consortium.account("an owner", &rpc).await.unwrap();
+    token::deploy_code(&owner, &rpc, [0].into()).await.unwrap();
+    browser.sees("#latest li", "Creation").await.unwrap();
+
     nodes[0].kill().await.unwrap();
     browser.sees(VERDICT, "One more failure stops it").await.unwrap();
     browser.sees("#silence", "node-0").await.unwrap();
     nodes[1].kill().await.unwrap();
     browser.sees(VERDICT, "Stalled").await.unwrap();
-    browser.sees("#findings .command", "althing up --state").await.unwrap();
+    // The findings follow the summary directly, above the groups.
+    browser
+        .sees(".summary + #findings .command", "althing up --state")
+        .await
+        .unwrap();
     browser.sees("#network .dot.bad", "node-1").await.unwrap();
 
     consortium.up().await.unwrap();
@@ -194,7 +206,7 @@ async fn a_node_that_left_a_group_is_not_asked_about_it() {
     let before = reads(&nodes[0]).await;
     let block = transact(&consortium, &rpc, "once more").await;
     browser.sees(HEIGHT, &block.to_string()).await.unwrap();
-    browser.open(&format!("/groups/1/blocks/{block}")).await.unwrap();
+    browser.open(&format!("/groups/1/block/{block}")).await.unwrap();
     assert_eq!(reads(&nodes[0]).await, before);
     browser.finish().await.unwrap();
 }

@@ -210,7 +210,7 @@ fn given(cx: &Context, open: &Open<'_>, vote: BlockTime) -> Markup {
         div.row {
             (ui::badge(Tone::Good, t!(cx, "Approved", "已批准")))
             @if let Some(at) = time(vote.unix_ms) { (ui::time(cx, at)) }
-            a href={ "/groups/" (open.group.id) "/blocks/" (height) } {
+            a href={ "/groups/" (open.group.id) "/block/" (height) } {
                 (t!(cx, "block {it}", "区块 {it}", it = words::number(height)))
             }
             @if let Some(end) = time(vote.unix_ms.saturating_add(VOTE_MS)) {

@@ -253,7 +253,7 @@ fn overview_marks_a_group_with_unaccepted_powers() {
             powers: vec![althing_crds::v1alpha1::Power::MakeBlocks],
         };
         status.groups[0].unaccepted_powers = is_marked.then_some(powers).into_iter().collect();
-        let html = crate::overview::page(&Context::of(status, "/")).body.0;
+        let html = crate::overview::page(&Context::of(status, "/"), &maud::html! {}).body.0;
         assert_eq!(html.contains("too much power"), is_marked, "{html}");
     }
 }

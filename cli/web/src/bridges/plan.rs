@@ -242,7 +242,9 @@ pub(super) fn balance(view: View<'_>, account: Address) -> Value {
 fn chain(view: View<'_>, side: Side) -> Value {
     let id = view.chains[side].chain_id;
     let hex = format!("{id:#x}");
-    let added = view.group(side).and_then(|group| crate::wallet::network(group, id));
+    let added = view
+        .group(side)
+        .and_then(|group| crate::wallet::network(view.cx, group, id));
     let wrong = t!(
         view,
         "Your wallet is on another chain. Add or select the network with chain id {id} there, and try again.",

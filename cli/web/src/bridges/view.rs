@@ -93,7 +93,7 @@ impl<'a> View<'a> {
     pub(super) fn address(&self, side: Side, address: Address) -> Markup {
         let href = self
             .group(side)
-            .map(|it| format!("/groups/{}/accounts/{address}", it.id));
+            .map(|it| format!("/groups/{}/address/{address}", it.id));
         ui::hash(self.cx, &address.to_string(), None, href.as_deref())
     }
 }

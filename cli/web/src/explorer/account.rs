@@ -7,11 +7,13 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::companies::former_agency_of;
+use super::housekeeping::{self, Filtered};
 use super::known::{Memory, Source};
 use super::view::{ROWS, Tab, View, name, recipients, value, whole};
 use super::{balances, events, read};
 use crate::context::Context;
-use crate::ledger::chain::{Chain, Listing, inner_json};
+use crate::ledger::chain::{Chain, inner_json};
 use crate::ledger::listing::ListFilter;
 use crate::page::Answer;
 use crate::t;
@@ -124,21 +126,22 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
         .query
         .get("show")
         .filter(|it| *it == "tokens" || (!code.is_empty() && ["events", "read"].contains(it)));
-    let mut listing = Listing::default();
+    let mut filtered = Filtered::default();
     if shown.is_none() {
         let filter = ListFilter {
             blocks: 0..u64::MAX,
             account: Some(address),
         };
-        listing = filter.list(chain, cx.address.query.parsed("before"), ROWS).await?;
+        filtered = Filtered::read(cx, chain, &filter, cx.address.query.parsed("before"), ROWS).await?;
     }
     let mentioned = [
         vec![address],
         delegate.into_iter().collect(),
-        recipients(&listing.transactions),
+        recipients(&filtered.listing.transactions),
     ]
     .concat();
-    let candidates = Vec::from_iter(is_contract.then_some(address));
+    let mut candidates = Vec::from_iter(is_contract.then_some(address));
+    candidates.extend(recipients(&filtered.listing.transactions));
     let known = memory.identify_with_tokens(chain, mentioned, candidates).await?;
     let view = View {
         cx,
@@ -149,26 +152,23 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
         Some("events") => events::card(view, chain, address, head.saturating_to()).await?,
         Some("tokens") => balances::card(cx, chain, memory, address, head.saturating_to()).await?,
         Some(_) => read::card(view, chain, address, known.interface(delegate.unwrap_or(address))).await?,
-        None => transactions(view, address, &listing),
+        None => transactions(view, address, &filtered),
     };
 
     let mut facts = Vec::new();
     if is_contract {
         facts.push((t!(cx, "Interface", "接口来源"), interface(view, address)));
     } else {
-        facts.push((
-            t!(cx, "Belongs to", "所属机构"),
-            match view.trusted_name(address) {
-                Some(agency) => html! { a href={ "/network#agency-" (agency) } { (ui::name(agency)) } },
-                None => html! { span.muted { (t!(cx, "no agency that is known here", "不属于此处已知的机构")) } },
-            },
-        ));
+        facts.push(company(view, address));
     }
     if let Some(token) = known.tokens.get(&address) {
         let description = html! {
             span.row {
                 span.tag { (ui::name(&token.standard.interface().name)) }
                 (name(&token.name)) (name(&token.symbol))
+            }
+            span.row.token-links {
+                a.button #holders href=(view.token_href(address, None)) { (t!(cx, "Holders and history", "持有者与历史")) }
                 a.button #transfers href=(view.transfers(address, token)) { (t!(cx, "Transfers", "转账记录")) }
             }
         };
@@ -199,7 +199,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
             let query = show.map(|show| format!("?show={show}")).unwrap_or_default();
             (
                 html! { (title) },
-                view.href(format_args!("accounts/{address:#x}{query}")),
+                view.href(format_args!("address/{address:#x}{query}")),
                 show == shown,
             )
         });
@@ -233,6 +233,23 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
     let page = view.detail(tab, title, body).lead(lead);
     // Finding an account's tokens reads thousands of events.
     Ok(if shown == Some("tokens") { page.still() } else { page }.into())
+}
+
+/// Returns the fact that names the agency of a governance account, or else the administrators that list the account.
+fn company(view: View<'_>, account: Address) -> (String, Markup) {
+    let link = |agency: &str| html! { a href={ "/network#agency-" (agency) } { (ui::name(agency)) } };
+    if let Some(agency) = view.trusted_name(account) {
+        return (t!(view, "Governance account of", "治理账户所属机构"), link(agency));
+    }
+    if let Some(agency) = former_agency_of(&view.cx.status, account) {
+        return (t!(view, "Replaced key of", "密钥已更换，原属机构"), link(agency));
+    }
+    let listers = Vec::from_iter(view.known.lists.listers(account));
+    let body = html! {
+        div #listers { (accounts(view, &listers, t!(view, "no administrator", "没有管理员"))) }
+        (view.lists_note([account].into_iter()))
+    };
+    (t!(view, "Listed by", "列入其名单的管理员"), body)
 }
 
 fn interface(view: View<'_>, address: Address) -> Markup {
@@ -291,45 +308,41 @@ fn show_rights(view: View<'_>, rights: &Rights) -> Markup {
             may_deploy,
             is_operator,
             weight,
-        } => ui::facts([
-            status(*is_frozen),
-            (t!(view, "Permission to send", "发送权限"), yes(*may_send)),
-            (t!(view, "Permission to deploy", "部署权限"), yes(*may_deploy)),
-            (t!(view, "Operator", "运维账户"), yes(*is_operator)),
-            (
-                t!(view, "Seat", "委员会席位"),
-                weight.as_ref().map_or_else(
-                    || yes(false),
-                    |weight| html! { (t!(view, "weight {weight}", "权重 {weight}")) },
-                ),
-            ),
-        ]),
+        } => {
+            let mut facts = vec![
+                status(*is_frozen),
+                (t!(view, "Permission to send", "发送权限"), yes(*may_send)),
+                (t!(view, "Permission to deploy", "部署权限"), yes(*may_deploy)),
+            ];
+            if *is_operator {
+                facts.push((t!(view, "Operator", "运维账户"), yes(true)));
+            }
+            if let Some(weight) = weight {
+                let weight = html! { (t!(view, "weight {weight}", "权重 {weight}")) };
+                facts.push((t!(view, "Seat", "委员会席位"), weight));
+            }
+            ui::facts(facts)
+        }
         Rights::Contract {
             is_frozen,
             managers,
             writers,
-        } => ui::facts([
-            status(*is_frozen),
-            (
-                t!(view, "Managers", "管理员"),
-                accounts(view, managers, t!(view, "none", "无")),
-            ),
-            (
-                t!(view, "May write", "可写入"),
-                accounts(
-                    view,
-                    writers,
-                    t!(view, "every account that may send", "所有可发送交易的账户"),
-                ),
-            ),
-        ]),
+        } => {
+            let list = |list| accounts(view, list, t!(view, "none", "无"));
+            let mut facts = vec![status(*is_frozen), (t!(view, "Managers", "管理员"), list(managers))];
+            if !writers.is_empty() {
+                facts.push((t!(view, "May write", "可写入"), list(writers)));
+            }
+            ui::facts(facts)
+        }
         Rights::System => html! {
             p.muted { (t!(view, "The node itself runs this contract. It has no managers, cannot be frozen, and checks the signer's rights in each function.", "此合约由节点本身执行，没有管理员，也不能被冻结。每个函数都会检查签名者的权限。")) }
         },
     }
 }
 
-fn transactions(view: View<'_>, account: Address, listing: &Listing) -> Markup {
+fn transactions(view: View<'_>, account: Address, filtered: &Filtered) -> Markup {
+    let listing = &filtered.listing;
     let indexed_from = listing.indexed_from.map(|from| from.saturating_to::<u64>());
     let first_sealed = view.group.genesis_height + 1;
     let reached = listing.next.map_or(first_sealed, |next| next.height);
@@ -355,6 +368,7 @@ fn transactions(view: View<'_>, account: Address, listing: &Listing) -> Markup {
             };
             (ui::empty(title, html! { p { (t!(view, "Calls from other contracts are not listed.", "来自其他合约的调用不在此列。")) } }))
         }
+        (housekeeping::note(view.cx, filtered.has_hidden))
         (view.older(listing.next))
         @if indexed_from.is_none() && !listing.is_pruned {
             @let blocks = count(view.language(), 1_000, ["block", "blocks", "个区块"]);

@@ -84,7 +84,7 @@ pub(super) async fn card(
                 let balance = balance.as_str().and_then(|units| units.parse::<U256>().ok());
                 let transfers = format!("{}&account={account:#x}", view.transfers(contract, token));
                 [
-                    html! { (name(&token.name)) (id_suffix) },
+                    html! { a href=(view.token_href(contract, id.as_ref().and_then(|it| it.parse().ok()))) { (name(token.title())) (id_suffix) } },
                     view.account(contract),
                     ui::name(&token.standard.interface().name),
                     html! { a.wrap href=(transfers) { @if let Some(units) = balance { (view.amount(token, units)) } @else { "?" } } },

@@ -1,12 +1,13 @@
 //! The explorer's lists of blocks and transactions, and its page for a single block.
 
-use althing_types::U256;
+use althing_types::{B256, U256};
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::export::{self, Export, Source};
 use super::filter::{self, Filter};
+use super::housekeeping::{self, Filtered};
 use super::known::{Known, Memory};
 use super::view::{ROWS, Tab, View, console_line, fitting, missing, moment, recipients, whole};
 use crate::context::Context;
@@ -143,8 +144,9 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
         return Ok(export.begin(cx, chain, memory, Source::Transactions { filter, remaining }));
     }
     let (_, figures) = figures(cx, chain).await?;
-    let listing = filter.list(chain, before, ROWS).await?;
-    let known = memory.identify(chain, recipients(&listing.transactions)).await?;
+    let Filtered { listing, has_hidden } = Filtered::read(cx, chain, &filter, before, ROWS).await?;
+    let contracts = recipients(&listing.transactions);
+    let known = memory.identify_with_tokens(chain, contracts.clone(), contracts).await?;
     let view = View {
         cx,
         group: chain.group,
@@ -166,6 +168,8 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
                 (ui::command(cx, &console_line(view, "deploy Token.json")))
             }))
         }
+        (housekeeping::note(cx, has_hidden))
+        (view.lists_note(listing.transactions.iter().map(|it| it.from)))
         (view.older(listing.next))
     };
     let title = t!(cx, "Transactions, newest first", "交易（由新到旧）");
@@ -173,6 +177,31 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
     let page = view.tab(Tab::Transactions, body);
     // A search by time takes dozens of requests.
     Ok(if is_filtered { page.still() } else { page }.into())
+}
+
+/// Renders the page of the block with this hash.
+pub(super) async fn by_hash(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: B256) -> anyhow::Result<Answer> {
+    #[derive(Deserialize)]
+    struct Numbered {
+        #[serde(deserialize_with = "quantity")]
+        number: u64,
+    }
+    let header: Option<Numbered> = chain.ask(("eth_getHeaderByHash", json!([hash]))).await?;
+    let Some(header) = header else {
+        let why = t!(
+            cx,
+            "No block of this group has the hash {hash}.",
+            "该群组没有哈希为 {hash} 的区块。"
+        );
+        return Ok(missing(
+            cx,
+            chain.group,
+            Tab::Blocks,
+            t!(cx, "No such block", "没有这个区块"),
+            &why,
+        ));
+    };
+    one(cx, chain, memory, header.number).await
 }
 
 pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height: u64) -> anyhow::Result<Answer> {
@@ -222,7 +251,8 @@ pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height:
         listing.transactions.retain(|it| it.position.height == height);
         listing.transactions.reverse();
     }
-    let known = memory.identify(chain, recipients(&listing.transactions)).await?;
+    let contracts = recipients(&listing.transactions);
+    let known = memory.identify_with_tokens(chain, contracts.clone(), contracts).await?;
     let view = View {
         cx,
         group: chain.group,
@@ -234,6 +264,7 @@ pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height:
             (ui::empty(t!(cx, "This block has no transactions", "此区块没有交易"), html! {}))
         } @else {
             (view.transactions(&listing.transactions, true))
+            (view.lists_note(listing.transactions.iter().map(|it| it.from)))
             (ui::pager(cx, (from > 0).then(|| link(from.saturating_sub(ROWS))), (end < block.1).then(|| link(end))))
         }
     };
@@ -243,7 +274,7 @@ pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height:
 fn page(view: View<'_>, (header, count_of_transactions): &Block, head: u64, transactions: Markup) -> Page {
     let cx = view.cx;
     let height = header.number;
-    let hash = |hash: althing_types::B256| ui::hash(cx, &hash.to_string(), None, None);
+    let hash = |hash: B256| ui::hash(cx, &hash.to_string(), None, None);
     let at = moment(header.timestamp);
     let mut facts = vec![
         (t!(cx, "Hash", "哈希"), whole(cx, &header.hash.to_string())),
@@ -254,7 +285,7 @@ fn page(view: View<'_>, (header, count_of_transactions): &Block, head: u64, tran
         (t!(cx, "Sealed by", "出块节点"), sealer(view, header)),
         (t!(cx, "Gas used", "Gas 用量"), html! { (number(header.gas_used)) }),
     ];
-    let parent = (height > view.group.genesis_height).then(|| view.href(format_args!("blocks/{}", height - 1)));
+    let parent = (height > view.group.genesis_height).then(|| view.href(format_args!("block/{}", height - 1)));
     if parent.is_some() {
         facts.extend([
             (
@@ -278,7 +309,7 @@ fn page(view: View<'_>, (header, count_of_transactions): &Block, head: u64, tran
         }
         (ui::card_with("transactions", t!(cx, "Transactions", "交易"), html! { (all) }, transactions))
     };
-    let next = (height < head).then(|| view.href(format_args!("blocks/{}", height + 1)));
+    let next = (height < head).then(|| view.href(format_args!("block/{}", height + 1)));
     let title = t!(cx, "Block {n}", "区块 {n}", n = number(height));
     view.detail(Tab::Blocks, title, body).actions(html! {
         div.pager {

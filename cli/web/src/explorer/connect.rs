@@ -32,6 +32,9 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
     }));
     facts.push((t!(cx, "Chain id", "链 ID"), whole(cx, &chain_id.to_string())));
     facts.push((t!(cx, "Group id", "群组 ID"), whole(cx, &group.id.to_string())));
+    if let Some(url) = wallet::explorer_url(cx, group) {
+        facts.push((t!(cx, "Block explorer URL", "区块浏览器地址"), whole(cx, &url)));
+    }
     let readers = group
         .chain
         .as_ref()
@@ -81,7 +84,7 @@ fn wallet_button(cx: &Context, chain: Chain<'_>, chain_id: u64) -> Markup {
     if cx.status.edition == Cryptography::Sm {
         return html! { p.muted { (t!(cx, "Browser wallets cannot sign with SM2.", "浏览器钱包不支持 SM2 签名。")) } };
     }
-    let Some(network) = wallet::network(chain.group, chain_id) else {
+    let Some(network) = wallet::network(cx, chain.group, chain_id) else {
         return html! {
             p.muted {
                 (t!(cx, "A wallet needs a URL outside the cluster. A shared console offers the URL that is set in ", "钱包需要集群之外的地址。共享控制台会提供以下字段中的地址："))

@@ -1,16 +1,19 @@
-//! The explorer's Contracts page, which lists the contracts in FISCO's contract name service (CNS), the user's ABI
-//! files and the system contracts.
+//! The explorer's Contracts page, which lists the deployed contracts, the user's ABI files and the system contracts.
+//! In a group that uses FISCO's contract name service (CNS), it also lists the registered names.
 
 use althing_cli::fisco_console::decoding::system_contracts;
 use althing_cli::status::Platform;
-use althing_governance::fisco_abi::CNS;
+use althing_governance::abi::ADDRESS as GOVERNANCE;
+use althing_governance::fisco_abi::{CNS, PERMISSION};
+use althing_link::abi::GATEWAY;
 use althing_types::Address;
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::deployed::Deployed;
 use super::journal::Journal;
 use super::known::Memory;
-use super::view::{ROWS, Tab, View, console_line, fitting, moment, name, value};
+use super::view::{ROWS, Tab, View, fitting, moment, name, value};
 use crate::address::encode;
 use crate::context::Context;
 use crate::ledger::chain::{Chain, inner_json};
@@ -49,7 +52,9 @@ pub(super) fn rows<'a, T>(cx: &Context, all: &'a [T]) -> (&'a [T], Markup) {
 }
 
 pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> anyhow::Result<Answer> {
-    let known = memory.identify(chain, vec![]).await?;
+    let deployed = Deployed::search(chain, cx.address.query.parsed("before")).await?;
+    let contracts: Vec<_> = deployed.addresses().collect();
+    let known = memory.identify_with_tokens(chain, contracts.clone(), contracts).await?;
     let matched = memory.matched(chain).await?;
     let view = View {
         cx,
@@ -57,9 +62,10 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> any
         known: &known,
     };
     let asked = cx.address.query.get("name").filter(|name| name.len() <= NAME_BYTES_MAX);
-    let list = match asked {
-        Some(asked) => of_name(view, asked, versions(chain, asked).await?),
-        None => newest(view, &*memory.journal(chain, CNS).await?),
+    let journal = memory.journal(chain, CNS).await?;
+    let names = match asked {
+        Some(asked) => Some(of_name(view, asked, versions(chain, asked).await?)),
+        None => (journal.is_cut || journal.writes().next().is_some()).then(|| newest(view, &journal)),
     };
     let form = html! {
         form.inputs action=(view.href("contracts")) {
@@ -67,22 +73,25 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> any
             button.button { (t!(cx, "Look up", "查询")) }
         }
     };
+    let is_listed = |address: &Address| view.uses_fisco() || [GOVERNANCE, GATEWAY, PERMISSION].contains(address);
     let system = html! {
-        ul.chips { @for (address, interface) in system_contracts() {
-            li { a href=(view.href(format_args!("accounts/{address:#x}"))) {
+        ul.chips { @for (address, interface) in system_contracts().filter(|(address, _)| is_listed(address)) {
+            li { a href=(view.href(format_args!("address/{address:#x}"))) {
                 (ui::name(&interface.name)) code.muted { "0x" (format!("{address:x}").trim_start_matches('0')) }
             } }
         } }
     };
     let body = html! {
         (view.skipped_files())
-        (ui::card_with("names", t!(cx, "Contract names (CNS)", "合约命名服务（CNS）"), form, list))
+        @if asked.is_none() { (deployed.card(view)) }
+        @if let Some(names) = names { (ui::card_with("names", t!(cx, "Contract names (CNS)", "合约命名服务（CNS）"), form, names)) }
         div.halves {
             (ui::card("files", t!(cx, "ABI files", "ABI 文件"), files(view, &matched)))
             (ui::card("system", t!(cx, "The ledger's own contracts", "系统合约"), system))
         }
     };
-    Ok(view.tab(Tab::Contracts, body).into())
+    // Finding the contracts reads up to 2,000 transactions.
+    Ok(view.tab(Tab::Contracts, body).still().into())
 }
 
 fn of_name(view: View<'_>, asked: &str, mut versions: Vec<Registration>) -> Markup {
@@ -110,15 +119,6 @@ fn of_name(view: View<'_>, asked: &str, mut versions: Vec<Registration>) -> Mark
 
 fn newest(view: View<'_>, journal: &Journal) -> Markup {
     let all: Vec<_> = journal.writes().collect();
-    if all.is_empty() {
-        return ui::empty(
-            t!(view, "No names are registered", "尚未注册任何名称"),
-            html! {
-                p { (t!(view, "Registering a name stores a contract's address and ABI on the chain, so that every agency's pages can decode its calls.", "名称把合约的地址和 ABI 保存在链上，各机构的页面都能据此解码调用。")) }
-                (ui::command(view.cx, &console_line(view, "deployByCNS Token 1.0")))
-            },
-        );
-    }
     let (shown, pager) = rows(view.cx, &all);
     let titles = [
         t!(view, "Name", "名称"),

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 
 use super::export::{self, Export, Source};
 use super::filter::{self, Filter};
+use super::housekeeping;
 use super::known::Memory;
 use super::view::{ROWS, Tab, View, fitting, moment};
 use crate::context::Context;
@@ -17,6 +18,8 @@ use crate::words::number;
 
 /// The maximum size in bytes of the HTML for one page's list of events.
 const LIST_BYTES: usize = 80_000;
+/// The number of further events that a page reads if housekeeping has taken the place of its rows.
+const REFILL_EVENTS: usize = 500;
 
 /// Handles `/groups/ID/events`: the group's events that pass the URL's filter, as a page or as an export.
 pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> anyhow::Result<Answer> {
@@ -25,16 +28,35 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> any
         Ok(both) => both,
         Err(mistake) => return refuse(mistake),
     };
-    let named = memory.identify(chain, Vec::from_iter(filter.contract)).await?;
+    let named = memory
+        .identify_contracts(chain, Vec::from_iter(filter.contract))
+        .await?;
     let logs = match filter.of_logs(cx, &named) {
         Ok(logs) => logs,
         Err(mistake) => return refuse(mistake),
     };
-    let scan = Scan::new(logs, filter.blocks(chain).await?, cx.address.query.parsed("before"));
+    let blocks = filter.blocks(chain).await?;
+    let scan = Scan::new(logs.clone(), blocks.clone(), cx.address.query.parsed("before"));
     if let Some(export) = export {
         return Ok(export.begin(cx, chain, memory, Source::Events(scan)));
     }
-    let found = scan.search(chain, ROWS as usize).await?;
+    let mut found = scan.search(chain, ROWS as usize).await?;
+    let is_housekeeping = |entry: &Entry| housekeeping::is_event(&entry.log);
+    let has_hidden = !housekeeping::is_shown(cx) && !filter.names_events() && found.entries.iter().any(is_housekeeping);
+    if has_hidden {
+        found.entries.retain(|it| !is_housekeeping(it));
+        if found.entries.len() < ROWS as usize && found.remaining.is_some() {
+            let more = Scan::new(logs, blocks, found.remaining)
+                .search(chain, REFILL_EVENTS)
+                .await?;
+            found
+                .entries
+                .extend(more.entries.into_iter().filter(|it| !is_housekeeping(it)));
+            found.remaining = more.remaining;
+            found.oversized = found.oversized.or(more.oversized);
+            found.pruned = more.pruned;
+        }
+    }
     let contracts = found.entries.iter().take(ROWS as usize).map(|it| it.log.address);
     let contracts: Vec<_> = contracts.collect();
     let known = memory.identify_with_tokens(chain, contracts.clone(), contracts).await?;
@@ -43,7 +65,8 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> any
         group: chain.group,
         known: &known,
     };
-    let body = html! { (filter::form(view, Tab::Events)) (list(view, &found, true)) };
+    let body =
+        html! { (filter::form(view, Tab::Events)) (list(view, &found, true)) (housekeeping::note(cx, has_hidden)) };
     let page = view.tab(
         Tab::Events,
         ui::card_with("events", title(view), export::links(cx), body),

@@ -12,6 +12,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::housekeeping;
 use super::known::Known;
 use super::view::{Tab, View, moment, value};
 use crate::context::Context;
@@ -69,6 +70,11 @@ impl Filter {
             since: time("since")?,
             until: time("until")?,
         })
+    }
+
+    /// Returns whether the filter names a contract or an event.
+    pub(super) const fn names_events(&self) -> bool {
+        self.contract.is_some() || !self.events.is_empty()
     }
 
     /// Returns the filter for `eth_getLogs`. `known` supplies the ABIs in which the names of events are looked up.
@@ -207,6 +213,7 @@ pub(super) fn form(view: View<'_>, tab: Tab) -> Markup {
             (text("account", t!(view, "Account", "账户")))
             (time("since", t!(view, "Since", "开始时间")))
             (time("until", t!(view, "Before", "截止时间（不含）")))
+            @if housekeeping::is_shown(view.cx) { input type="hidden" name=(housekeeping::PARAMETER) value="show"; }
             button.button { (t!(view, "Filter", "筛选")) }
         }
     }

@@ -13,6 +13,7 @@ use althing_governance::fisco_abi::CNS;
 use althing_types::{Address, B256, Bytes};
 use serde_json::json;
 
+use super::companies::Lists;
 use super::journal::Journal;
 use super::tokens::{self, TOKENS_MAX, Token};
 use crate::backend::Backend;
@@ -23,6 +24,8 @@ const FILES_AGE_MAX: Duration = Duration::from_secs(2);
 /// How long the match between a contract and an ABI file is cached. It must expire because a group can be recreated
 /// with the same id and different code at an address.
 const FITS_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long the administrators' lists of accounts are cached.
+const LISTS_AGE_MAX: Duration = Duration::from_secs(5);
 /// The maximum number of contracts whose code or ABI is fetched while one page is rendered. The code of further
 /// contracts is fetched when the page is next rendered.
 const FETCHED_MAX: usize = 24;
@@ -84,6 +87,8 @@ struct Kept {
     /// text is not a valid ABI.
     registered: BTreeMap<B256, Option<Arc<Interface>>>,
     registered_bytes: usize,
+    /// The administrators' lists of accounts by group id, each with the time at which it was read.
+    lists: BTreeMap<u32, (Instant, Arc<Lists>)>,
 }
 
 /// The origin of a contract's name and interface.
@@ -107,12 +112,13 @@ pub(super) struct Contract {
     interface: Option<Arc<Interface>>,
 }
 
-/// The names and ABIs that were found for the contracts that appear on one page.
+/// The names and ABIs that were found for the contracts that appear on one page, and the administrators' lists of accounts.
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub files: Arc<Files>,
     pub contracts: BTreeMap<Address, Contract>,
     pub tokens: BTreeMap<Address, Token>,
+    pub lists: Arc<Lists>,
     /// Whether the contract name service has more transactions than were read, in which case none of its names are
     /// used.
     pub names_are_cut: bool,
@@ -222,12 +228,36 @@ impl Memory {
         Ok(updated)
     }
 
+    /// Returns the administrators' lists of accounts. If they cannot be read, the result is empty and marked as partial.
+    async fn lists(&self, chain: Chain<'_>) -> Arc<Lists> {
+        let cached = self.kept().lists.get(&chain.id()).cloned();
+        if let Some((_, lists)) = cached.filter(|(read, _)| read.elapsed() < LISTS_AGE_MAX) {
+            return lists;
+        }
+        let lists = match &chain.group.chain {
+            Some(state) => Lists::read(chain, &state.governance).await.ok(),
+            None => None,
+        };
+        let lists = Arc::new(lists.unwrap_or_else(Lists::unread));
+        self.kept()
+            .lists
+            .insert(chain.id(), (Instant::now(), Arc::clone(&lists)));
+        lists
+    }
+
+    /// Looks up what a page needs to name accounts: the contracts at `addresses`, and the administrators' lists.
+    pub(super) async fn identify(&self, chain: Chain<'_>, addresses: Vec<Address>) -> anyhow::Result<Known> {
+        let mut known = self.identify_contracts(chain, addresses).await?;
+        known.lists = self.lists(chain).await;
+        Ok(known)
+    }
+
     /// Looks up the names and ABIs of the contracts at `addresses`. The number of fetches is limited, and earlier
     /// addresses have priority.
     ///
     /// An ABI file that matches by address or bytecode is preferred, then the contract name service, and last a file
     /// that matches only by function selectors.
-    pub(super) async fn identify(&self, chain: Chain<'_>, addresses: Vec<Address>) -> anyhow::Result<Known> {
+    pub(super) async fn identify_contracts(&self, chain: Chain<'_>, addresses: Vec<Address>) -> anyhow::Result<Known> {
         let addresses = of_users(addresses);
         let files = self.files(chain.backend).await;
         let mut contracts = self.by_files(chain, &files, &addresses).await?;
@@ -262,8 +292,8 @@ impl Memory {
         Ok(Known {
             files,
             contracts,
-            tokens: BTreeMap::new(),
             names_are_cut: names.is_cut,
+            ..Known::default()
         })
     }
 

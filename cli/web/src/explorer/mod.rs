@@ -1,9 +1,10 @@
-//! The block explorer, with search and pages for blocks, transactions, events, accounts, contracts, tables and permissions
-//! (docs/guides/web-console.md).
+//! The block explorer, with search and pages for blocks, transactions, events, accounts, contracts, tokens, tables and
+//! permissions (docs/guides/web-console.md). Below `/groups/ID`, the paths `tx`, `block`, `address` and `token` are those of
+//! EIP-3091, to which wallets link.
 //!
 //! It keeps no copy of the chain, and queries the nodes for every page. `known` finds the names and ABIs of
-//! contracts, and `view` renders the parts that pages share. `tokens` recognises token contracts, `filter`
-//! narrows the lists, and `export` streams them as files.
+//! contracts, `companies` the agencies behind accounts, and `view` renders the parts that pages share. `tokens`
+//! recognises token contracts, `filter` and `housekeeping` narrow the lists, and `export` streams them as files.
 //!
 //! ```text
 //! ledger: the nodes' answers ─┬─▶ view: shared parts ─▶ one file for each page
@@ -14,20 +15,26 @@ mod account;
 mod balances;
 mod blocks;
 mod codes;
+mod companies;
 mod connect;
 mod contracts;
+mod deployed;
 mod events;
 mod export;
 mod filter;
+mod housekeeping;
 mod journal;
 mod known;
+pub(crate) mod latest;
 mod messages;
 mod permissions;
 mod read;
 mod search;
 mod tables;
+mod token_page;
 mod tokens;
 mod transaction;
+mod transfers;
 mod view;
 
 use althing_cli::status::GroupState;
@@ -80,11 +87,13 @@ pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> a
     };
     match *rest {
         [] | ["blocks"] => blocks::list(cx, chain).await,
-        ["blocks", height] if let Ok(height) = height.parse() => blocks::one(cx, chain, memory, height).await,
+        ["block", height] if let Ok(height) = height.parse() => blocks::one(cx, chain, memory, height).await,
+        ["block", hash] if let Ok(hash) = hash.parse() => blocks::by_hash(cx, chain, memory, hash).await,
         ["transactions"] => blocks::transactions(cx, chain, memory).await,
         ["tx", hash] if let Ok(hash) = hash.parse() => transaction::page(cx, chain, memory, hash).await,
         ["tx", hash, "proof"] if let Ok(hash) = hash.parse() => transaction::proof(chain, hash).await,
-        ["accounts", address] if let Ok(address) = address.parse() => account::page(cx, chain, memory, address).await,
+        ["address", address] if let Ok(address) = address.parse() => account::page(cx, chain, memory, address).await,
+        ["token", address] if let Ok(address) = address.parse() => token_page::page(cx, chain, memory, address).await,
         ["events"] => events::page(cx, chain, memory).await,
         ["permissions"] => permissions::page(cx, chain).await,
         ["connect"] => connect::page(cx, chain).await,

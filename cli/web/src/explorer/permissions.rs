@@ -1,6 +1,6 @@
 //! The page of a group's permissions: who may read, send, deploy and decide, and how that has changed.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use althing_governance::Governance;
 use althing_governance::fisco_abi::{LIFE_CYCLE, PERMISSION};
@@ -9,6 +9,7 @@ use althing_types::{Address, B256};
 use maud::{Markup, html};
 
 use super::account::accounts;
+use super::companies::{LISTED_MAX, Lists};
 use super::known::Known;
 use super::view::{Tab, View};
 use crate::context::Context;
@@ -18,13 +19,6 @@ use crate::ui::{self, Column, Table};
 use crate::{history, t, words};
 
 const PERMISSIONS: [Permission; 3] = [Permission::Read, Permission::Send, Permission::Deploy];
-/// The maximum number of administrators whose own lists are read for the page.
-const LISTS_MAX: usize = 32;
-/// The number of accounts that `listAccounts` returns at most.
-const LISTED_MAX: usize = 1_000;
-
-/// The accounts that administrators have allowed on the chain, by permission and administrator.
-type Lists = BTreeMap<(usize, Address), Vec<Address>>;
 
 pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answer> {
     let view = View {
@@ -34,7 +28,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
     };
     let in_force = match &chain.group.chain {
         Some(state) => {
-            let lists = lists(chain, &state.governance).await?;
+            let lists = Lists::read(chain, &state.governance).await?;
             html! { (holders(view, &state.governance, &lists)) (ui::facts(roles(view, &state.governance))) }
         }
         None => {
@@ -44,7 +38,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
     let of_contract = |contract: Address| view.href(format_args!("transactions?account={contract:#x}"));
     let without_votes = html! {
         ul.list {
-            li { a href=(of_contract(PERMISSION)) { (t!(cx, "Administrators' lists, and the writers of tables and contracts", "管理员的名单，以及数据表和合约的写入权限")) } }
+            li { a href=(of_contract(PERMISSION)) { (t!(cx, "Administrators' lists, and rights to write", "管理员的名单，以及写入权限")) } }
             li { a href=(of_contract(LIFE_CYCLE)) { (t!(cx, "Managers of contracts, and frozen contracts", "合约管理员和被冻结的合约")) } }
         }
     };
@@ -60,24 +54,6 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
         }
     };
     Ok(view.tab(Tab::Permissions, body).still().into())
-}
-
-async fn lists(chain: Chain<'_>, governance: &Governance) -> anyhow::Result<Lists> {
-    let mut lists = Lists::new();
-    for permission in PERMISSIONS {
-        for grantee in governance.permissions().get(permission).entries() {
-            if let Grantee::Administrator(administrator) = grantee
-                && lists.len() < LISTS_MAX
-            {
-                let arguments = vec![permission.to_string(), administrator.to_string(), "0".to_owned()];
-                let [mut results] = chain.system([(PERMISSION, "listAccounts", arguments)]).await?;
-                if let Some(listed) = results.pop().and_then(|it| serde_json::from_value(it).ok()) {
-                    lists.insert((permission as usize, *administrator), listed);
-                }
-            }
-        }
-    }
-    Ok(lists)
 }
 
 fn title(view: View<'_>, permission: Permission) -> String {
@@ -106,7 +82,7 @@ fn holders(view: View<'_>, governance: &Governance, lists: &Lists) -> Table {
         }
         for grantee in entries {
             let list = match grantee {
-                Grantee::Administrator(it) => listed(view, lists.get(&(permission as usize, *it))),
+                Grantee::Administrator(it) => listed(view, lists.of(permission, *it)),
                 _ => html! {},
             };
             let entry = view.cx.status.index.names().grantee(grantee);
@@ -119,17 +95,17 @@ fn holders(view: View<'_>, governance: &Governance, lists: &Lists) -> Table {
     table
 }
 
-fn listed(view: View<'_>, list: Option<&Vec<Address>>) -> Markup {
+fn listed(view: View<'_>, list: Option<&BTreeSet<Address>>) -> Markup {
     let Some(list) = list else {
         return html! { span.muted { (t!(view, "not read", "未读取")) } };
     };
     html! {
-        (accounts(view, list, t!(view, "none", "无")))
+        (accounts(view, &Vec::from_iter(list.iter().copied()), t!(view, "none", "无")))
         @if list.len() >= LISTED_MAX { p.muted.small { (t!(view, "Only the first {LISTED_MAX} were counted.", "仅统计了前 {LISTED_MAX} 个。")) } }
     }
 }
 
-fn roles(view: View<'_>, governance: &Governance) -> [(String, Markup); 3] {
+fn roles(view: View<'_>, governance: &Governance) -> Vec<(String, Markup)> {
     let all: u64 = governance.seats().values().copied().map(u64::from).sum();
     let committee = html! {
         @if all == 0 {
@@ -144,17 +120,15 @@ fn roles(view: View<'_>, governance: &Governance) -> [(String, Markup); 3] {
         }
     };
     let list = |list: Vec<Address>| accounts(view, &list, t!(view, "none", "无"));
-    [
-        (t!(view, "Committee", "委员会"), committee),
-        (
-            t!(view, "Operators", "运维账户"),
-            list(governance.operators().keys().copied().collect()),
-        ),
-        (
-            t!(view, "Frozen accounts", "被冻结的账户"),
-            list(governance.frozen().iter().copied().collect()),
-        ),
-    ]
+    let mut roles = vec![(t!(view, "Committee", "委员会"), committee)];
+    // Operators are a role of FISCO's, which most groups do not use.
+    if !governance.operators().is_empty() {
+        let operators = list(governance.operators().keys().copied().collect());
+        roles.push((t!(view, "Operators", "运维账户"), operators));
+    }
+    let frozen = list(governance.frozen().iter().copied().collect());
+    roles.push((t!(view, "Frozen accounts", "被冻结的账户"), frozen));
+    roles
 }
 
 fn at_genesis(view: View<'_>, genesis: &Governance) -> Markup {

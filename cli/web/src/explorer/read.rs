@@ -84,7 +84,7 @@ pub(super) async fn card(
     };
     let forms = fitting(functions.iter().enumerate().skip(from).map(item), FORMS_BYTES);
     let end = from + forms.len();
-    let link = |from: usize| view.href(format_args!("accounts/{to:#x}?show=read&from={from}"));
+    let link = |from: usize| view.href(format_args!("address/{to:#x}?show=read&from={from}"));
     let body = html! {
         @if functions.is_empty() {
             (ui::empty(t!(view, "Its ABI has no read functions", "其 ABI 中没有只读函数"), html! {}))

@@ -117,7 +117,7 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
         href: format!("/groups/{}/{rest}", chain.id()),
         is_exact: true,
     };
-    let block = |height: u64| hit(t!(cx, "Block", "区块"), number(height), format!("blocks/{height}"));
+    let block = |height: u64| hit(t!(cx, "Block", "区块"), number(height), format!("block/{height}"));
     let mut hits = Vec::new();
     match sought {
         Sought::Height(height) => {
@@ -160,7 +160,7 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
             let address = format!("{address:#x}");
             hits.push(Hit {
                 is_exact,
-                ..hit(kind, ui::short(&address), format!("accounts/{address}"))
+                ..hit(kind, ui::short(&address), format!("address/{address}"))
             });
         }
         Sought::Name(text) => {
@@ -285,8 +285,8 @@ fn nothing(cx: &Context, sought: &Sought, asked: &[String]) -> Markup {
         ),
         Sought::Account(_) | Sought::Name(_) => t!(
             cx,
-            "Looked among the nodes, agencies and groups, and for a contract or a table of this name in {groups}.",
-            "已查找节点、机构和群组，并在 {groups} 中查找同名的合约和数据表。"
+            "Looked among the nodes, agencies and groups, and for this name on the ledger of {groups}.",
+            "已查找节点、机构和群组，并在 {groups} 的账本中查找此名称。"
         ),
     };
     ui::empty(

@@ -30,6 +30,20 @@ pub(super) struct Token {
 }
 
 impl Token {
+    /// Returns the token's name, or else that of its standard.
+    pub(super) fn title(&self) -> &str {
+        if self.name.is_empty() {
+            &self.standard.interface().name
+        } else {
+            &self.name
+        }
+    }
+
+    /// Returns the token's symbol, or else its name, or `None` if it has neither.
+    pub(super) fn label(&self) -> Option<&str> {
+        [&*self.symbol, &*self.name].into_iter().find(|it| !it.is_empty())
+    }
+
     /// Formats a number of the token's smallest units as whole tokens with the symbol, such as `12.5 GRN`.
     pub(super) fn amount(&self, units: U256) -> String {
         format!("{} {}", amount::number(units, self.decimals), self.symbol)

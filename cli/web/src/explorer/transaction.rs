@@ -46,6 +46,12 @@ struct Signed {
     block_limit: U256,
 }
 
+impl Signed {
+    fn is_in_fisco_format(&self) -> bool {
+        !self.block_limit.is_zero()
+    }
+}
+
 /// One call and its nested calls, in the format of geth's `callTracer`.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -206,7 +212,10 @@ fn proof_link(view: View<'_>, hash: B256) -> Markup {
             (t!(view, "Download a file that can be verified without a node", "下载无需节点即可验证的文件"))
         }
         br;
-        span.muted { (t!(view, "It reveals the whole transaction. Its reader needs the genesis: see docs/guides/proofs.md.", "该文件会公开整笔交易。验证者还需要创世配置，参见 docs/guides/proofs.md。")) }
+        span.muted {
+            (t!(view, "It reveals the whole transaction. Its reader needs the genesis: see ", "该文件会公开整笔交易。验证者还需要创世配置，参见 "))
+            code { "docs/guides/proofs.md" }
+        }
     }
 }
 
@@ -232,7 +241,7 @@ fn waiting(view: View<'_>, hash: B256, signed: &Signed) -> Answer {
 }
 
 fn ordering(view: View<'_>, signed: &Signed) -> Vec<(String, Markup)> {
-    if signed.block_limit.is_zero() {
+    if !signed.is_in_fisco_format() {
         return vec![(t!(view, "Nonce", "账户序号"), html! { (number(signed.nonce)) })];
     }
     vec![
@@ -249,18 +258,12 @@ fn ordering(view: View<'_>, signed: &Signed) -> Vec<(String, Markup)> {
 
 fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) -> Markup {
     let at = moment(summary.timestamp_ms);
-    let ethereum = if receipt.status == 0 {
-        "0x1 success"
-    } else {
-        "0x0 failure"
-    };
-    let mut facts = vec![
-        (t!(view, "Status", "状态"), view.status(receipt.status)),
-        (
-            t!(view, "In FISCO's receipt", "FISCO 回执状态"),
-            value(&format!("{:#x} {}", receipt.status, receipt.status_msg)),
-        ),
-        (t!(view, "In Ethereum's receipt", "以太坊回执状态"), value(ethereum)),
+    let mut facts = vec![(t!(view, "Status", "状态"), view.status(receipt.status))];
+    if signed.is_in_fisco_format() {
+        let status = value(&format!("{:#x} {}", receipt.status, receipt.status_msg));
+        facts.push((t!(view, "In FISCO's receipt", "FISCO 回执状态"), status));
+    }
+    facts.extend([
         (
             t!(view, "Block", "区块"),
             html! {
@@ -269,7 +272,7 @@ fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) 
         ),
         (t!(view, "Time", "时间"), ui::time(view.cx, at)),
         (t!(view, "From", "发送方"), view.account(summary.from)),
-    ];
+    ]);
     facts.extend(summary.to.map(|to| (t!(view, "To", "接收方"), view.account(to))));
     facts.extend(
         summary
@@ -285,7 +288,7 @@ fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) 
     facts.push((t!(view, "Gas used", "Gas 用量"), html! { (number(receipt.gas_used)) }));
     facts.extend(ordering(view, signed));
     facts.push((t!(view, "Proof", "证明"), proof_link(view, summary.hash)));
-    ui::facts(facts)
+    html! { (ui::facts(facts)) (view.lists_note([summary.from].into_iter())) }
 }
 
 /// Renders a notice that explains why a transaction or call failed, or what a system contract's negative result code

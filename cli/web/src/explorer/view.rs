@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
+use super::companies::{agency_of, former_agency_of};
 use super::known::{Known, Source};
 use super::tokens::Token;
 use crate::address::encode;
@@ -24,6 +25,10 @@ use crate::words::{Language, count, number};
 /// The number of rows on one page of an explorer list.
 pub(super) const ROWS: u64 = 25;
 const NAME_CHARS_MAX: usize = 48;
+/// The maximum number of administrators that are named beside an account that they list.
+const LISTERS_MAX: usize = 2;
+/// The maximum number of digits that are shown of a token's id.
+const ID_CHARS_MAX: usize = 20;
 const VALUE_CHARS_MAX: usize = 600;
 /// The maximum number of characters of an argument in the one-line summary of a call.
 const INLINE_CHARS_MAX: usize = 72;
@@ -130,9 +135,15 @@ impl View<'_> {
         format!("/groups/{}/{rest}", self.group.id)
     }
 
+    /// Returns whether the group is known to use FISCO's tables or contract names.
+    pub(super) fn uses_fisco(&self) -> bool {
+        self.cx.recent.get(&self.group.id).is_some_and(|it| it.uses_fisco)
+    }
+
     /// Wraps `body` in the page for the tab `shown`, with links to the other tabs and groups.
     pub(super) fn tab(&self, shown: Tab, body: Markup) -> Page {
-        let tabs = Tab::ALL.map(|tab| {
+        let is_offered = |tab: &Tab| *tab != Tab::Tables || shown == Tab::Tables || self.uses_fisco();
+        let tabs = Tab::ALL.into_iter().filter(is_offered).map(|tab| {
             (
                 html! { (tab.title(self.language())) },
                 self.href(tab.segment()),
@@ -169,18 +180,38 @@ impl View<'_> {
         self.href(format_args!("events?contract={contract:#x}&event={events}"))
     }
 
+    /// Returns the URL of a token's page, or with `id` that of one NFT.
+    pub(super) fn token_href(&self, contract: Address, id: Option<U256>) -> String {
+        let query = id.map(|id| format!("?id={id}")).unwrap_or_default();
+        self.href(format_args!("token/{contract:#x}{query}"))
+    }
+
+    /// Renders the id of an NFT, or of a kind of ERC-1155 token, as a link to its page.
+    pub(super) fn token_id(&self, contract: Address, id: U256) -> Markup {
+        html! { a.token-id href=(self.token_href(contract, Some(id))) { "#" (elide_middle(&id.to_string(), ID_CHARS_MAX)) } }
+    }
+
     /// Renders a number of a token's smallest units as whole tokens, with the token's untrusted symbol.
     pub(super) fn amount(&self, token: &Token, units: U256) -> Markup {
         ui::name(plain(&token.amount(units)))
     }
 
-    /// Renders the amount of an ERC-20 transfer or approval in whole tokens. It is empty for any other call or event.
+    /// Renders the amount of an ERC-20 transfer or approval in whole tokens, or the NFT of an ERC-721 transfer. It is
+    /// empty for any other call or event.
     pub(super) fn amount_of(&self, contract: Option<Address>, decoded: &Decoded) -> Markup {
+        let token = contract.and_then(|it| self.known.tokens.get(&it));
+        if let Some((contract, token)) = contract.zip(token)
+            && token.standard == TokenStandard::Erc721
+            && matches!(&*decoded.name, "transferFrom" | "safeTransferFrom" | "Transfer")
+            && let Some(field) = decoded.fields.get(2).filter(|it| it.kind == "uint256")
+            && let Some(id) = field.value.as_str().and_then(|it| it.parse().ok())
+        {
+            return html! { span.amount.strong.wrap { (name(&token.symbol)) " " (self.token_id(contract, id)) } };
+        }
         let has_amount = matches!(
             &*decoded.name,
             "transfer" | "transferFrom" | "approve" | "Transfer" | "Approval"
         );
-        let token = contract.and_then(|it| self.known.tokens.get(&it));
         let token = token.filter(|it| has_amount && it.standard == TokenStandard::Erc20);
         let last = decoded.fields.last().filter(|it| it.kind == "uint256");
         let units = last.and_then(|it| it.value.as_str()?.parse().ok());
@@ -188,7 +219,7 @@ impl View<'_> {
     }
 
     pub(super) fn block(&self, height: u64) -> Markup {
-        html! { a.number href=(self.href(format_args!("blocks/{height}"))) { (number(height)) } }
+        html! { a.number href=(self.href(format_args!("block/{height}"))) { (number(height)) } }
     }
 
     pub(super) fn transaction(&self, hash: B256) -> Markup {
@@ -209,14 +240,14 @@ impl View<'_> {
     /// Returns the name of the system contract or agency that `address` belongs to. Unlike other contract names, an
     /// attacker cannot choose these.
     pub(super) fn trusted_name(&self, address: Address) -> Option<&str> {
-        let agency = || self.cx.status.agencies.iter().find(|it| it.account == Some(address));
         system_contract(address)
             .map(|it| it.name.as_str())
-            .or_else(|| Some(agency()?.name.as_str()))
+            .or_else(|| agency_of(&self.cx.status, address))
     }
 
     /// Renders a link to an account or contract. An untrusted contract name is shown next to the address and never in
-    /// its place, because another contract could claim the same name.
+    /// its place, because another contract could claim the same name. Any other account is followed by the
+    /// administrators that list it.
     pub(super) fn account(&self, address: Address) -> Markup {
         let whole = format!("{address:#x}");
         let trusted = self.trusted_name(address);
@@ -224,11 +255,50 @@ impl View<'_> {
             self.cx,
             &whole,
             trusted,
-            Some(&self.href(format_args!("accounts/{whole}"))),
+            Some(&self.href(format_args!("address/{whole}"))),
         );
-        match self.known.contracts.get(&address) {
-            Some(contract) if trusted.is_none() => html! { span.named { span.tag { (name(&contract.name)) } (link) } },
-            _ => link,
+        if trusted.is_some() {
+            return link;
+        }
+        let contract = self.known.contracts.get(&address).map(|it| it.name.as_str());
+        match contract.or_else(|| self.known.tokens.get(&address)?.label()) {
+            Some(label) => html! { span.named { span.tag { (name(label)) } (link) } },
+            None if let Some(remark) = self.affiliation(address) => {
+                html! { span.affiliated { (link) span.muted.small { (remark) } } }
+            }
+            None => link,
+        }
+    }
+
+    /// Renders which agency once had `account` as its governance account, or else which administrators list it.
+    fn affiliation(&self, account: Address) -> Option<Markup> {
+        let status = &self.cx.status;
+        if let Some(agency) = former_agency_of(status, account) {
+            return Some(html! { (t!(self, "replaced key of ", "已更换的密钥，原属 ")) (ui::name(agency)) });
+        }
+        let listers = self.known.lists.listers(account);
+        let label = |it: &Address| agency_of(status, *it).map_or_else(|| ui::short(&format!("{it:#x}")), str::to_owned);
+        let names: Vec<_> = listers.iter().take(LISTERS_MAX).map(label).collect();
+        let more = listers.len() - names.len();
+        (!names.is_empty()).then(|| {
+            html! {
+                (t!(self, "listed by ", "列入名单：")) (ui::name(names.join(&t!(self, ", ", "、"))))
+                @if more > 0 { (t!(self, " and {more} more", "，另有 {more} 家")) }
+            }
+        })
+    }
+
+    /// Renders what "listed by" means if one of `accounts` is listed, and a warning if not all lists were read.
+    pub(super) fn lists_note(&self, mut accounts: impl Iterator<Item = Address>) -> Markup {
+        let lists = &self.known.lists;
+        let has_listed = accounts.any(|it| !lists.listers(it).is_empty());
+        html! {
+            @if has_listed || lists.is_partial {
+                p.muted.small {
+                    @if has_listed { (t!(self, "Any administrator can list any account, so a listing does not prove who owns the account. ", "任何管理员都可以把任意账户列入名单，因此名单不能证明账户的归属。")) }
+                    @if lists.is_partial { (t!(self, "Not all administrators' lists were read in full, so some listings may be missing.", "并非所有管理员的名单都已完整读取，部分名单信息可能缺失。")) }
+                }
+            }
         }
     }
 

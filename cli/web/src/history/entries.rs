@@ -95,7 +95,7 @@ fn happening(cx: &Context, group: &GroupState, record: &Record) -> Markup {
             (ui::badge(tone, kind))
             @if !detail.0.is_empty() { span { (detail) } }
             @if let Some(time) = record.time { span.muted.small { (ui::time(cx, time)) } }
-            a.small href={ "/groups/" (group.id) "/blocks/" (height) } { (t!(cx, "block {it}", "区块 {it}", it = words::number(height))) }
+            a.small href={ "/groups/" (group.id) "/block/" (height) } { (t!(cx, "block {it}", "区块 {it}", it = words::number(height))) }
             span.small { (ui::hash(cx, &hash, None, Some(&format!("/groups/{}/tx/{hash}", group.id)))) }
         }
     }
@@ -103,7 +103,7 @@ fn happening(cx: &Context, group: &GroupState, record: &Record) -> Markup {
 
 fn describe(cx: &Context, group: &GroupState, event: &GovernanceEvent) -> (Tone, String, Markup) {
     let agency = |account: &Address| {
-        let href = format!("/groups/{}/accounts/{account}", group.id);
+        let href = format!("/groups/{}/address/{account}", group.id);
         html! { a href=(href) title=(account) { (ui::name(change::account(cx, account))) } }
     };
     match event {

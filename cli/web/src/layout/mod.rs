@@ -72,10 +72,13 @@ pub(crate) fn document(cx: &Context, frame: &Frame, page: &Page) -> Markup {
         script src="/assets/console.js" {}
         @if frame.is_loading { noscript { meta http-equiv="refresh" content="1"; } }
     };
+    let mut title = vec![page.title.as_str(), cx.status.namespace.as_str(), "Althing"];
+    // The Overview page has the consortium's name, which is often that of the namespace.
+    title.dedup();
     html! {
         (DOCTYPE)
         html lang=(cx.language.tag()) data-theme=(frame.theme.name()) data-run=(frame.run) data-shared[cx.viewer.is_some()] {
-            (head(&format!("{} · {} · Althing", page.title, cx.status.namespace), &more))
+            (head(&title.join(" · "), &more))
             body data-live[page.is_live] {
                 (symbols::all())
                 (bar(cx, frame, page.section))

@@ -100,7 +100,7 @@ fn pages_of_300_nodes_are_small_and_show_the_faults_first() {
     let html = |path| {
         let cx = Context::of(status.clone(), path);
         let page = match path {
-            "/" => crate::overview::page(&cx),
+            "/" => crate::overview::page(&cx, &maud::html! {}),
             _ => match super::route(&cx) {
                 page::Answer::Page(page) => *page,
                 _ => panic!("{path} is not a page"),
@@ -130,7 +130,7 @@ fn votes_are_not_known_when_the_manifests_cannot_be_read() {
     let page::Answer::Page(approvals) = crate::approvals::route(&cx) else {
         panic!("the list is a page")
     };
-    for page in [crate::overview::page(&cx), *approvals] {
+    for page in [crate::overview::page(&cx, &maud::html! {}), *approvals] {
         let html = document(&cx, &Frame::default(), &page).0;
         assert!(html.contains("may wait for your vote") && !html.contains("declared twice"));
     }
@@ -143,4 +143,13 @@ fn group_page_names_silent_sealers() {
     let cx = Context::of(status, "/network");
     let html = super::group::page(&cx, &cx.status.groups[0]).body.0;
     assert!(html.contains("Silent sealers"), "{html}");
+}
+
+#[test]
+fn overview_is_named_after_the_namespace_without_manifests_and_has_no_empty_card() {
+    let cx = Context::of(consortium(3), "/");
+    let page = crate::overview::page(&cx, &maud::html! { p #latest {} });
+    assert_eq!(page.title, "trade");
+    assert!(page.body.0.contains("id=\"latest\""));
+    assert!(!page.body.0.contains("id=\"findings\""));
 }

@@ -1,9 +1,10 @@
-//! The Overview page, which is the home page. It shows the health of each group, the changes that await the user's
-//! vote, and the problems found, with commands that fix them.
+//! The Overview page, which is the home page. It shows the problems found, with commands that fix them, the health of each
+//! group, recent transactions, and the changes that await the user's vote.
 
 mod charts;
 
 use althing_cli::status::{Approval, Gap, GroupState, Verdict, protocol_name};
+use althing_planner::health::severity::Severity;
 use althing_planner::links;
 use althing_types::genesis::Cryptography;
 use althing_types::status::LinkStatus;
@@ -20,26 +21,29 @@ use crate::{approvals, bridges, certificates, change, findings, network, states,
 /// The maximum number of pending governance changes that the Overview page lists. The Approvals page shows all of them.
 const WAITING_MAX: usize = 4;
 
-pub(crate) fn page(cx: &Context) -> Page {
+/// Renders the page. `latest` is the card of recent transactions, which has to be read from the nodes.
+pub(crate) fn page(cx: &Context, latest: &Markup) -> Page {
     let status = &cx.status;
     let (groups, pager) = ui::paged(cx, &status.groups);
     let whole = html! { a href="/network" { (t!(cx, "Open", "查看")) span.unseen { " " (t!(cx, "the network", "网络")) } " →" } };
-    let is_calm = status.findings.is_empty();
+    // A warning can last for months, so only a problem displaces the groups.
+    let has_problem = status.findings.iter().any(|it| it.severity == Severity::Problem);
     let body = html! {
         (figures(cx))
+        @if has_problem { (wrong(cx)) }
         div.split.glance {
             div.stack.filling {
                 @for it in groups { (group(cx, it)) }
                 (pager)
                 @if groups.is_empty() { (no_groups(cx)) }
                 (bridges::overview_card(cx))
-                @if is_calm { (wrong(cx)) }
+                (latest)
             }
             div.stack.filling {
                 (waiting(cx))
                 (ui::card_with("network", t!(cx, "Network", "网络"), whole, network::drawing(cx, None, network::Size::Small)))
             }
-            @if !is_calm { (wrong(cx)) }
+            @if !has_problem { (wrong(cx)) }
         }
     };
     let edition = match status.edition {
@@ -47,8 +51,19 @@ pub(crate) fn page(cx: &Context) -> Page {
         Cryptography::Sm => t!(cx, "SM cryptography", "国密算法"),
     };
     let agencies = words::count(cx.language, status.agencies.len(), ["agency", "agencies", "家机构"]);
-    let lead = html! { (ui::name(status.namespace.as_str())) " · " (agencies) " · " (edition) };
-    Page::new(Section::Overview, t!(cx, "Overview", "总览"), body).lead(lead)
+    let lead = html! { (t!(cx, "Consortium of {agencies}", "由 {agencies}组成的联盟")) " · " (edition) };
+    Page::new(Section::Overview, consortium_name(cx), body).lead(lead)
+}
+
+/// Returns the names of the namespace's Consortiums, or the name of the namespace if the manifests have none or are unknown.
+fn consortium_name(cx: &Context) -> String {
+    let consortiums = cx.status.manifests.iter().flat_map(|it| it.consortiums.keys());
+    let names: Vec<_> = consortiums.map(ToString::to_string).collect();
+    if names.is_empty() {
+        cx.status.namespace.to_string()
+    } else {
+        cx.language.list(&names)
+    }
 }
 
 fn figures(cx: &Context) -> Markup {
@@ -100,7 +115,7 @@ fn figures(cx: &Context) -> Markup {
     };
     html! {
         div.figures.summary.(tone.class()) {
-            (ui::figure(t!(cx, "Consortium", "联盟"), html! { (ui::icon(tone)) " " (headline) }, remark))
+            (ui::figure(t!(cx, "Health", "运行状况"), html! { (ui::icon(tone)) " " (headline) }, remark))
             (ui::figure(
                 t!(cx, "Nodes ready", "就绪节点"),
                 html! { (up) small { " / " (status.nodes.len()) } },
@@ -205,6 +220,7 @@ fn no_groups(cx: &Context) -> Markup {
     ui::card("no-groups", t!(cx, "Groups", "群组"), body)
 }
 
+/// Renders the card of findings, each root cause above its consequences, or nothing if all checks have passed.
 fn wrong(cx: &Context) -> Markup {
     // Missing Kubernetes permissions are reported on the pages that need them, and unreadable manifests already appear
     // as a finding.
@@ -230,15 +246,9 @@ fn wrong(cx: &Context) -> Markup {
                 &t!(cx, "No finding about your groups", "未发现与您的群组有关的问题"),
                 &t!(cx, "Most problems of nodes are shown only to people who may see all groups.", "节点的大多数问题只对可查看全部群组的人员显示。"),
             ))
-        } @else if gaps.is_empty() {
-            (note(
-                Tone::Good,
-                &t!(cx, "Nothing is wrong", "一切正常"),
-                &t!(cx, "Processes, peers, certificates, disks and clocks are checked all the time.", "进程、对端、证书、磁盘和时钟均在持续检查中。"),
-            ))
         }
     };
-    ui::card("findings", t!(cx, "Needs attention", "需要处理"), body)
+    html! { @if !body.0.is_empty() { (ui::card("findings", t!(cx, "Needs attention", "需要处理"), body)) } }
 }
 
 fn note(tone: Tone, title: &str, remark: &str) -> Markup {

@@ -75,6 +75,13 @@ impl Gate {
         Self::Personal(keys, Arc::new(Quota::of_owner()), voting)
     }
 
+    fn origin(&self) -> Option<&str> {
+        match self {
+            Self::Personal(..) => None,
+            Self::Shared(sign_in) => Some(sign_in.origin()),
+        }
+    }
+
     const fn voting(&self) -> Option<&Voting> {
         match self {
             Self::Personal(.., voting) => Some(voting),
@@ -240,6 +247,7 @@ impl Server {
             zone: TimeZone::system(),
             selectors: self.selectors.clone(),
             viewer: reader.session().map(|session| session.viewer.clone()),
+            origin: self.gate.origin().map(str::to_owned),
         };
         let route = async {
             match form.as_ref().zip(voting) {

@@ -3,14 +3,13 @@
 use std::collections::VecDeque;
 
 use super::rows::{self, Row};
+use crate::explorer::housekeeping::TRANSACTIONS_AT_ONCE;
 use crate::explorer::known::{Known, Memory};
 use crate::explorer::view::recipients;
 use crate::ledger::chain::{Chain, Position, Summary};
 use crate::ledger::listing::ListFilter;
 use crate::ledger::logs::{Entry, Scan, Step};
 
-/// The number of transactions that `althing_getTransactions` returns at most.
-const TRANSACTIONS_AT_ONCE: u64 = 100;
 /// The number of gaps that a file names.
 const GAPS_MAX: usize = 20;
 
@@ -98,7 +97,7 @@ impl Reader {
             self.gaps.truncate(GAPS_MAX);
             self.gaps.push("and there are further gaps".to_owned());
         }
-        let known = memory.identify(chain, contracts).await?;
+        let known = memory.identify_contracts(chain, contracts).await?;
         Ok(Batch { items, known })
     }
 }

@@ -77,6 +77,11 @@ impl SignIn {
         })
     }
 
+    /// Returns the URL at which people open the console, without a path.
+    pub(super) fn origin(&self) -> &str {
+        &self.origin
+    }
+
     /// Returns the session of a request for a page or for events. Any other request is answered here.
     pub(super) async fn admit(
         &self,
