@@ -79,6 +79,11 @@ pub struct Summary {
     pub selector: Bytes,
     #[serde(deserialize_with = "quantity")]
     pub input_bytes: u64,
+    /// The number of its EIP-7702 authorisations.
+    #[serde(deserialize_with = "quantity")]
+    pub authorizations: u64,
+    #[serde(deserialize_with = "quantity")]
+    pub gas_used: u64,
     #[serde(deserialize_with = "quantity")]
     pub fisco_status: u64,
 }

@@ -117,7 +117,7 @@ mod tests {
         }
         let summary = |height: u64| {
             json!({"hash": B256::ZERO, "blockNumber": height, "transactionIndex": 0, "timestampMs": 0, "from": Address::ZERO,
-                "value": 0, "selector": "0x", "inputBytes": 0, "fiscoStatus": 0})
+                "value": 0, "selector": "0x", "inputBytes": 0, "authorizations": 0, "gasUsed": 0, "fiscoStatus": 0})
         };
         let before = argument["before"]["blockNumber"].as_u64().unwrap();
         let transactions: Vec<_> = (oldest..before.min(10)).rev().map(summary).collect();

@@ -121,6 +121,7 @@ pub struct ListedTransaction {
     pub recovered: RecoveredTransaction,
     /// The receipt's FISCO status code, where 0 means success.
     pub status: u32,
+    pub gas_used: u64,
     pub created: Option<Address>,
 }
 

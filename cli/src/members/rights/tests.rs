@@ -92,6 +92,7 @@ impl Ledger {
         };
         let summary = json!({"hash": B256::from(U256::from(height)), "blockNumber": height, "transactionIndex": 0, "timestampMs": 0,
             "from": it.from, "to": it.to, "contractAddress": it.created, "value": 0, "inputBytes": 0, "fiscoStatus": 0,
+            "authorizations": 0, "gasUsed": 0,
             "selector": Bytes::from_iter(it.input.iter().take(4))});
         json!({"transactions": [summary], "next": {"blockNumber": height, "transactionIndex": 0}})
     }

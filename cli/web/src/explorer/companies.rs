@@ -6,20 +6,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::fisco_console::decoding::{hashes, system_contract};
+use alloy_sol_types::SolCall;
 use althing_cli::status::NamespaceStatus;
-use althing_governance::Governance;
+use althing_governance::abi::Lists::listAccountsCall;
 use althing_governance::fisco_abi::PERMISSION;
+use althing_governance::{Governance, abi};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
-use anyhow::Context as _;
 
 use crate::ledger::chain::{Chain, Receipt};
 
 /// The maximum number of administrators' lists that are read.
 const LISTS_MAX: usize = 32;
 /// The number of accounts that `listAccounts` returns at most. Further accounts of a list are not read.
-pub(super) const LISTED_MAX: usize = 1_000;
+pub(super) const LISTED_MAX: usize = abi::LISTED_MAX as usize;
 
 /// Returns the agency whose governance account is `account`. An account that several agencies claim has no known owner.
 pub(super) fn agency_of(status: &NamespaceStatus, account: Address) -> Option<&str> {
@@ -55,7 +55,6 @@ impl Lists {
 
     /// Reads the lists of the administrators that `governance` names, in one batch.
     pub(super) async fn read(chain: Chain<'_>, governance: &Governance) -> anyhow::Result<Self> {
-        let interface = system_contract(PERMISSION).context("the ABI of the permission contract is missing")?;
         let mut lists = Self::default();
         let mut asked = Vec::new();
         for permission in [Permission::Send, Permission::Deploy] {
@@ -67,8 +66,7 @@ impl Lists {
                     lists.is_partial = true;
                     break;
                 }
-                let arguments = [&permission.to_string(), &administrator.to_string(), "0"];
-                let input = interface.encode("listAccounts", &arguments, hashes()[0])?;
+                let input = listAccountsCall::new((permission.to_string(), *administrator, 0)).abi_encode();
                 asked.push((permission, *administrator, input));
             }
         }
@@ -76,12 +74,10 @@ impl Lists {
             .iter()
             .map(|(.., input)| chain.call(Address::ZERO, PERMISSION, input.clone()));
         let mut answers = chain.batch(requests.collect()).await?;
-        for (permission, administrator, input) in asked {
+        for (permission, administrator, _) in asked {
             let receipt: Receipt = answers.take()?;
-            let fields = interface
-                .result(&input, &receipt.output)
-                .filter(|_| receipt.status == 0);
-            let accounts = fields.and_then(|mut fields| serde_json::from_value(fields.pop()?.value).ok());
+            let accounts = listAccountsCall::abi_decode_returns(&receipt.output).ok();
+            let accounts = accounts.filter(|_| receipt.status == 0).map(BTreeSet::from_iter);
             lists.insert(permission, administrator, accounts);
         }
         Ok(lists)

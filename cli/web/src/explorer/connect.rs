@@ -60,7 +60,7 @@ fn credentials(cx: &Context, chain: Chain<'_>) -> Markup {
         .and_then(|node| node.agency.as_ref())
         .map_or("AGENCY", |it| it.as_str());
     let command = format!(
-        "{} token create NAME --as {agency} --group {}",
+        "{} app admit NAME --as {agency} --group {} --account ADDRESS",
         status.platform.program(),
         group.label()
     );
@@ -69,7 +69,7 @@ fn credentials(cx: &Context, chain: Chain<'_>) -> Markup {
         Tone::Info,
         t!(cx, "This group has a read permission", "此群组设有读取权限"),
         html! {
-            p { (t!(cx, "A client needs a token or a certificate. An agency's administrator issues a token with this command:", "客户端需要令牌或证书。机构管理员可用以下命令签发令牌：")) }
+            p { (t!(cx, "A client needs a token or a certificate. An agency's administrator issues a token, and permits the application's account to send, with this command:", "客户端需要令牌或证书。机构管理员可用以下命令签发令牌，并允许应用的账户发送交易：")) }
             (ui::command(cx, &command))
             p { (t!(cx, "Send it in this header: ", "请通过以下请求头发送：")) code { "Authorization: Bearer TOKEN" } }
             @if let Some(url) = url {

@@ -4,13 +4,15 @@
 //! block, liveness attestations, leases for restarts, and the upkeep of links. Votes and the execution of messages are not
 //! housekeeping.
 //!
-//! A transaction is recognised by what it calls, so a call of an application's contract is never hidden. An empty transaction
-//! to its own sender may still set or run a delegation (EIP-7702), which its summary does not show. Its events are listed
-//! in any case, and exports hide nothing.
+//! A transaction is hidden only if it has succeeded, has set no delegation (EIP-7702) and has run no code of an application.
+//! Exports hide nothing.
 
+use alloy_sol_types::SolCall;
 use althing_cli::fisco_console::decoding::{Log, system_contract};
 use althing_governance::abi::ADDRESS as GOVERNANCE;
+use althing_governance::abi::Interface::{aliveCall, askLeaseCall, returnLeaseCall, stateCall};
 use althing_link::abi::GATEWAY;
+use althing_link::abi::Gateway::{acceptCall, announceCall, followCall};
 use althing_types::Address;
 use maud::{Markup, html};
 
@@ -25,6 +27,8 @@ pub(super) const PARAMETER: &str = "housekeeping";
 pub(super) const TRANSACTIONS_AT_ONCE: u64 = 100;
 /// The maximum number of requests that one page makes to get past housekeeping.
 const REQUESTS_MAX: usize = 5;
+/// The gas of a transaction that has no input and runs no code.
+const EMPTY_GAS: u64 = 21_000;
 
 /// Returns whether the URL asks to show housekeeping.
 pub(super) fn is_shown(cx: &Context) -> bool {
@@ -32,21 +36,26 @@ pub(super) fn is_shown(cx: &Context) -> bool {
 }
 
 fn is_transaction(transaction: &Summary) -> bool {
-    let functions: &[&str] = match transaction.to {
+    if transaction.fisco_status != 0 || transaction.authorizations != 0 || !transaction.value.is_zero() {
+        return false;
+    }
+    let selectors: &[[u8; 4]] = match transaction.to {
         // `althing up` calls `state` to get the first blocks of a group that restricts sending.
-        Some(GOVERNANCE) => &["alive", "askLease", "returnLease", "state"],
-        Some(GATEWAY) => &["announce", "follow", "accept"],
+        Some(GOVERNANCE) => &[
+            aliveCall::SELECTOR,
+            askLeaseCall::SELECTOR,
+            returnLeaseCall::SELECTOR,
+            stateCall::SELECTOR,
+        ],
+        Some(GATEWAY) => &[announceCall::SELECTOR, followCall::SELECTOR, acceptCall::SELECTOR],
         // Nodes send their empty transactions to themselves, and `althing up` sends its own to the zero address.
         Some(to) if to == transaction.from || to.is_zero() => {
-            return transaction.input_bytes == 0 && transaction.value.is_zero();
+            // An account with a delegation runs code even without an input.
+            return transaction.input_bytes == 0 && transaction.gas_used <= EMPTY_GAS;
         }
         _ => return false,
     };
-    let function = transaction
-        .to
-        .and_then(system_contract)
-        .and_then(|it| it.function_name(&transaction.selector));
-    transaction.value.is_zero() && function.is_some_and(|it| functions.contains(&it.as_str()))
+    selectors.iter().any(|it| transaction.selector == it[..])
 }
 
 /// Returns whether an event reports housekeeping.
@@ -142,9 +151,9 @@ pub(super) fn note(cx: &Context, has_hidden: bool) -> Markup {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use alloy_sol_types::{SolCall, SolEvent};
-    use althing_governance::abi::Interface::{aliveCall, voteCall};
-    use althing_link::abi::Gateway::{Announced, MessageSent, announceCall, executeCall};
+    use alloy_sol_types::SolEvent;
+    use althing_governance::abi::Interface::voteCall;
+    use althing_link::abi::Gateway::{Accepted, Announced, Followed, MessageSent, executeCall};
     use althing_types::{B256, Bytes, U256};
 
     use super::*;
@@ -161,6 +170,8 @@ pub(super) mod tests {
             value: U256::ZERO,
             selector: selector.into(),
             input_bytes: 4,
+            authorizations: 0,
+            gas_used: EMPTY_GAS,
             fisco_status: 0,
         }
     }
@@ -179,6 +190,8 @@ pub(super) mod tests {
         }
         for (address, topic, expected) in [
             (GATEWAY, Announced::SIGNATURE_HASH, true),
+            (GATEWAY, Followed::SIGNATURE_HASH, true),
+            (GATEWAY, Accepted::SIGNATURE_HASH, true),
             (GATEWAY, MessageSent::SIGNATURE_HASH, false),
             (imitator, Announced::SIGNATURE_HASH, false),
         ] {
@@ -209,6 +222,30 @@ pub(super) mod tests {
             };
             assert_eq!(is_transaction(&transaction), expected, "{transaction:?}");
         }
+    }
+
+    #[test]
+    fn transaction_that_fails_delegates_or_runs_code_is_never_hidden() {
+        let attestation = call(1, GOVERNANCE, aliveCall::SELECTOR);
+        let empty = Summary {
+            input_bytes: 0,
+            ..call(1, Address::ZERO, [0; 4])
+        };
+        for routine in [attestation, empty.clone()] {
+            assert!(is_transaction(&routine));
+            assert!(!is_transaction(&Summary {
+                fisco_status: 25,
+                ..routine.clone()
+            }));
+            assert!(!is_transaction(&Summary {
+                authorizations: 1,
+                ..routine
+            }));
+        }
+        assert!(!is_transaction(&Summary {
+            gas_used: EMPTY_GAS + 1,
+            ..empty
+        }));
     }
 
     #[test]

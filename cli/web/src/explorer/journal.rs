@@ -161,6 +161,8 @@ mod tests {
                 value: Default::default(),
                 selector: Bytes::new(),
                 input_bytes: 0,
+                authorizations: 0,
+                gas_used: 0,
                 fisco_status: 0,
             },
             arguments: Some([name.to_owned(), "1".to_owned(), contract.to_string()]),

@@ -59,6 +59,9 @@ pub(crate) async fn card(cx: &Context, backend: &Backend, memory: &Memory) -> Ma
     let body = html! {
         @if !rows.is_empty() {
             ul.list.tight { @for (view, transaction) in &rows { (row(*view, transaction)) } }
+            @if let Some((view, it)) = rows.iter().find(|(view, it)| !view.known.lists.listers(it.from).is_empty()) {
+                (view.lists_note([it.from].into_iter()))
+            }
         } @else if covered.is_empty() {
             p.muted { (t!(cx, "No node has listed its transactions in time.", "没有节点及时返回交易列表。")) }
         } @else if is_whole_ledger {

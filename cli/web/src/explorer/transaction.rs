@@ -50,6 +50,12 @@ impl Signed {
     fn is_in_fisco_format(&self) -> bool {
         !self.block_limit.is_zero()
     }
+
+    /// Returns whether to show the fields of FISCO's format. Althing's own programs, such as relayers, call system contracts in that
+    /// format, which does not concern a reader who has no application for FISCO.
+    fn shows_fisco_fields(&self, view: View<'_>) -> bool {
+        self.is_in_fisco_format() && (view.uses_fisco() || system_contract(self.to).is_none())
+    }
 }
 
 /// One call and its nested calls, in the format of geth's `callTracer`.
@@ -176,6 +182,11 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
     let messages = super::messages::card(view, chain, &receipt.logs).await;
     let body = html! {
         (failure(view, summary.to, &receipt))
+        @if summary.authorizations > 0 {
+            (ui::callout(Tone::Warning, t!(cx, "It has authorisations (EIP-7702)", "包含授权（EIP-7702）"), html! {
+                p { (t!(cx, "An authorisation makes an account run the code of a contract, in this and later transactions.", "授权会使账户在本交易及后续交易中运行某个合约的代码。")) }
+            }))
+        }
         (view.skipped_files())
         div.halves {
             (ui::card("facts", t!(cx, "Details", "详情"), facts(view, &signed, &summary, &receipt)))
@@ -244,6 +255,9 @@ fn ordering(view: View<'_>, signed: &Signed) -> Vec<(String, Markup)> {
     if !signed.is_in_fisco_format() {
         return vec![(t!(view, "Nonce", "账户序号"), html! { (number(signed.nonce)) })];
     }
+    if !signed.shows_fisco_fields(view) {
+        return vec![];
+    }
     vec![
         (
             t!(view, "Random id", "随机数"),
@@ -259,7 +273,7 @@ fn ordering(view: View<'_>, signed: &Signed) -> Vec<(String, Markup)> {
 fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) -> Markup {
     let at = moment(summary.timestamp_ms);
     let mut facts = vec![(t!(view, "Status", "状态"), view.status(receipt.status))];
-    if signed.is_in_fisco_format() {
+    if signed.shows_fisco_fields(view) {
         let status = value(&format!("{:#x} {}", receipt.status, receipt.status_msg));
         facts.push((t!(view, "In FISCO's receipt", "FISCO 回执状态"), status));
     }

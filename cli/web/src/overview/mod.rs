@@ -177,14 +177,19 @@ fn link_row(cx: &Context, link: &LinkStatus) -> Markup {
         unexecuted,
         ..
     } = link;
+    let peer = cx.status.groups.iter().find(|it| it.chain_id == Some(*chain_id));
+    let peer = peer.map_or_else(
+        || t!(cx, "chain {chain_id}", "链 {chain_id}"),
+        |it| states::group_name(cx, it),
+    );
     html! {
         p.row.link {
             (ui::icon(tone))
             span {
                 (t!(
                     cx,
-                    "Link to chain {chain_id}: {unacknowledged} sent and unacknowledged, {unexecuted} received and unexecuted. ",
-                    "与链 {chain_id} 的链接：{unacknowledged} 条已发送未确认，{unexecuted} 条已接收未执行。"
+                    "Link to {peer}: {unacknowledged} sent and unacknowledged, {unexecuted} received and unexecuted. ",
+                    "与 {peer} 的链接：{unacknowledged} 条已发送未确认，{unexecuted} 条已接收未执行。"
                 ))
                 @if link.closed {
                     (t!(cx, "It is closed.", "已关闭。"))

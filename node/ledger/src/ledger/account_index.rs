@@ -235,6 +235,7 @@ impl Ledger {
                 unix_ms: header.section.unix_ms,
                 recovered: RecoveredTransaction { transaction, sender },
                 status: receipt.status,
+                gas_used: receipt.gas_used,
                 created,
             });
         }

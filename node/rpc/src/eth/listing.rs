@@ -57,6 +57,8 @@ struct Summary {
     value: U256,
     selector: Bytes,
     input_bytes: Quantity,
+    authorizations: Quantity,
+    gas_used: Quantity,
     fisco_status: Quantity,
 }
 
@@ -72,6 +74,8 @@ fn summary(listed: &ListedTransaction) -> Summary {
         value: transaction.value(),
         selector: transaction.input().iter().take(4).collect(),
         input_bytes: Quantity(transaction.input().len() as u64),
+        authorizations: Quantity(transaction.authorizations().len() as u64),
+        gas_used: Quantity(listed.gas_used),
         fisco_status: Quantity(listed.status.into()),
     }
 }

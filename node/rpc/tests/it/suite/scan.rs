@@ -94,6 +94,7 @@ pub(crate) fn transactions(group: &dyn GroupBackend, search: &TransactionQuery) 
                     unix_ms: view.block.section.unix_ms,
                     recovered,
                     status: found.receipt.status,
+                    gas_used: found.receipt.gas_used,
                     created,
                 });
             }
