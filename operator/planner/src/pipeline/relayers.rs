@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::GroupRelayer;
 
 use super::outcomes::Outcomes;
-use crate::health::status::{ObjectRef, Reason};
+use crate::health::status::{ObjectRef, Reason, abridge_list};
 use crate::kinds::group::PlannedGroup;
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, inherited};
@@ -66,12 +66,14 @@ impl Outcomes {
             }
             Access::Secret(key.1)
         } else {
-            let mut groups = self.groups.values().flatten();
-            let peer = groups
+            let groups = || self.groups.values().flatten();
+            let peer = groups()
                 .find(|it| it.genesis.genesis.evm_chain_id == chain_id)
                 .ok_or_else(|| {
+                    let here = groups().map(|it| format!("{} has {}", it.group.name, it.genesis.genesis.evm_chain_id));
                     let accepted = format!(
-                        "a Secret with the URLs of the peer, because no ready Group here has the chain id {chain_id}"
+                        "a Secret with the URLs of the peer, because no ready Group here has the chain id {chain_id} ({})",
+                        abridge_list(Vec::from_iter(here).iter()).join(", ")
                     );
                     PlanError::field("endpointsSecretName", "none", &accepted)
                 })?;

@@ -51,7 +51,7 @@ fn relayer_that_cannot_run_is_reported_and_affects_nothing_else() {
         (PEER, "agency-a", "agency-a has no node in Group group-2"),
         (PEER, "nobody", "an Agency whose keys are in this namespace"),
         (PEER - 1, "agency-b", "the chain id of the other group"),
-        (9, "agency-b", "no ready Group here has the chain id 9"),
+        (9, "agency-b", "no ready Group here has the chain id 9 (group-1 has "),
     ] {
         let plan = converge(&mut edge, &json!([{"chainId": chain_id, "agency": agency}]));
         let ready = status(&plan).condition(ConditionType::Ready).unwrap();
