@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use althing_governance::{ChangeRequest, Proposal};
 use althing_planner::name::AgencyName;
+use althing_types::genesis::check_spelling;
 use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError, Permissions};
 use althing_types::{Address, GroupId};
 use anyhow::{Context, ensure};
@@ -63,15 +64,10 @@ pub struct AdmitArgs {
     expires_in: SignedDuration,
 }
 
-fn account(text: &str) -> Result<Address, &'static str> {
-    let address: Address = text
-        .parse()
-        .or(Err("accepted: an account's address, 0x and 40 hex digits"))?;
-    let digits = text.trim_start_matches("0x");
-    let has_checksum = digits != digits.to_lowercase() && digits != digits.to_uppercase();
-    if has_checksum && !address.to_checksum(None).ends_with(digits) {
-        return Err("the address has a wrong checksum; copy it again");
-    }
+fn account(text: &str) -> Result<Address, String> {
+    let address = text.parse().ok().filter(|_| text.starts_with("0x"));
+    let address = address.ok_or("accepted: an account's address, 0x and 40 hex digits")?;
+    check_spelling(text, &address).map_err(|fault| fault.to_string())?;
     Ok(address)
 }
 

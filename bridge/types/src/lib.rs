@@ -13,6 +13,7 @@ mod status;
 use std::net::SocketAddr;
 
 use alloy_primitives::Address;
+use althing_types::genesis::check_spelling;
 
 pub use config::{
     Chain, ClientTls, Config, ConfigError, Endpoints, Fee, Finality, Founding, KnownOwners, Limits, Settings, Signer,
@@ -43,6 +44,5 @@ pub fn arguments(config_file: &str, listen: SocketAddr) -> Vec<String> {
 /// Returns whether `text`, which was parsed as `address`, is in mixed case but fails the EIP-55 checksum. That
 /// indicates a typing error, and tokens sent to such an address would be lost.
 pub fn is_mistyped(address: Address, text: &str) -> bool {
-    let is_mixed = text.contains(|it| ('a'..='f').contains(&it)) && text.contains(|it| ('A'..='F').contains(&it));
-    is_mixed && address.to_checksum(None) != text
+    check_spelling(text, &address).is_err()
 }

@@ -84,9 +84,9 @@ pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupCon
 
 /// Returns whether the node uses a group setting, as opposed to accepting and ignoring it for compatibility with FISCO.
 ///
-/// A setting is used if it has a default value, or is in one of the INI sections for optional limits and lists.
+/// A setting is used if it has a default value, or is in one of the INI sections for the name and for optional limits and lists.
 fn has_effect(setting: &Setting) -> bool {
-    setting.default.is_some() || ["flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
+    setting.default.is_some() || ["group", "flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
 }
 
 /// Parses INI text into a map from `section.key` to value, which is empty if the text is malformed.

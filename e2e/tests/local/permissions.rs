@@ -63,7 +63,7 @@ refused 'may not send.*althing app admit' cast send --rpc-url $url --private-key
 reader=$(althing app admit reports --as bank-a --group payments)
 refused 'only read.*althing app admit' cast send --rpc-url http://token:$reader@127.0.0.1:8545/group/1 --private-key $key $account
 
-sed -i 's/approval: Manifest/approval: Manual/' banks/agencies.yaml
+sed -i 's/^  consortium: banks$/&\n  approval: Manual/' banks/agencies.yaml
 althing up -f banks
 admit="althing app admit audit --as regulator --group payments --account $(cast wallet address $stranger) --deploy"
 refused 'must first give regulator the permission to send and to deploy' $admit
