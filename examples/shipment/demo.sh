@@ -7,7 +7,7 @@ export DATA=${SHIPMENT_DATA:-$PWD/data}
 export ALTHING_STATE=$DATA/state
 export ALTHING_PORT_OFFSET=${ALTHING_PORT_OFFSET:-500}
 port=$((8545 + ALTHING_PORT_OFFSET))
-for company in BANK CARRIER EXPORTER IMPORTER; do export "${company}_URL=http://127.0.0.1:$((port++))"; done
+for company in bank carrier exporter importer; do export "$(tr 'a-z-' 'A-Z_' <<<"$company")_URL=http://127.0.0.1:$((port++))"; done
 
 npm run --silent build &
 compiler=$!
@@ -19,4 +19,8 @@ althing up -f "$DATA/manifests" --canary-seconds 3
 wait "$compiler"
 echo "Admitting the companies, linking the groups and deploying the contracts. Details: $DATA/setup.log"
 ./setup.sh &>"$DATA/setup.log" || { cat "$DATA/setup.log"; exit 1; }
+# The web console decodes the contracts whose ABIs are beside the manifests.
+mkdir -p "$DATA/manifests/contracts"
+for contract in contracts/*.sol; do cp "out/${contract#*/}"/*.json "$DATA/manifests/contracts"; done
+echo "To browse the ledgers, run: althing --state $ALTHING_STATE web"
 node --env-file="$DATA/secrets.env" backend/server.ts

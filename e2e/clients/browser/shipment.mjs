@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -159,7 +160,29 @@ async function checkNothingIsSentTwice() {
   const queue = outbox(db, 'trade', { ...connect('bank', 'trade'), account: { address: contracts().Delivery } });
   db.exec("INSERT INTO outbox VALUES ('pruned', 'trade', '0x', '0x', 0, '0x00', NULL)");
   await queue.poll();
-  assert.match(db.prepare('SELECT outcome FROM outbox').get().outcome, /^sent, but/);
+  assert.match(db.prepare('SELECT outcome FROM outbox').get().outcome, /^unknown/);
+}
+
+/** Checks that a call waits while its account may not send, and that a call that can never succeed does not hold up the next. */
+async function checkRefusedCalls() {
+  const db = new DatabaseSync(':memory:');
+  const queue = outbox(db, 'trade', connect('bank', 'trade'));
+  const outcome = (id) => db.prepare('SELECT outcome FROM outbox WHERE id = ?').get(id).outcome;
+  const { address } = accountOf('bank');
+  const list = (command) => althing('console', '--group', 'trade', '--as', 'bank', command, 'send', address);
+  queue.add('waits', address, '0x');
+  queue.add('too much work', address, `0x${'01'.repeat(600_000)}`);
+  queue.add('too large', address, `0x${'00'.repeat(530_000)}`);
+  // The call is ownerOf(999), which reverts with a custom error.
+  queue.add('reverts', contracts().BillOfLading, `0x6352211e${(999).toString(16).padStart(64, '0')}`);
+  queue.add('last', address, '0x');
+  await list('removePermittedAccounts');
+  await assert.rejects(queue.poll(), /may not send/);
+  await list('addPermittedAccounts');
+  await until('the last call is finished', () => queue.poll().then(() => outcome('last')));
+  assert.deepEqual([outcome('waits'), outcome('last')], ['success', 'success']);
+  for (const id of ['too much work', 'too large']) assert.match(outcome(id), /limit|too large/);
+  assert.match(outcome('reverts'), /ERC721NonexistentToken\(999\)/);
 }
 
 async function checkEachEventWasHandledOnce() {
@@ -191,7 +214,8 @@ async function checkThePriceIsPrivate() {
   for (const group of GROUPS) {
     const logs = await connect('exporter', group).getLogs({ address: GATEWAY, fromBlock: 0n });
     const events = logs.map((it) => it.data).join();
-    assert.ok(events.includes(accountOf('importer').address.slice(2).toLowerCase()), `${group} has sent no message`);
+    const recipient = contracts()[group === 'trade' ? 'Payment' : 'Delivery'];
+    assert.ok(events.includes(recipient.slice(2).toLowerCase()), `${group} has sent no message`);
     assert.ok(!events.includes(price), `a message of ${group} has the price`);
   }
 
@@ -199,6 +223,8 @@ async function checkThePriceIsPrivate() {
   await sees('The carrier cannot read this ledger');
   console.log(`The carrier is told: ${await page.innerText('.refusal code')}`);
   assert.doesNotMatch(await (await page.request.get('/carrier/view')).text(), /"price"/);
+  const [rebound] = await once(get({ host: '127.0.0.1', port: process.env.PORT, path: '//localhost/importer/view', headers: { host: 'other.example' } }), 'response');
+  assert.equal(rebound.resume().statusCode, 403);
   // The exporter's node has the group, and refuses the carrier with and without its token.
   for (const headers of [{}, { Authorization: `Bearer ${tokenOf('carrier', 'trade')}` }]) {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'eth_blockNumber' });
@@ -228,6 +254,7 @@ try {
 
   await completeShipment();
   await checkNothingIsSentTwice();
+  await checkRefusedCalls();
   await checkEachEventWasHandledOnce();
   await checkThePriceIsPrivate();
   for (const company of ['carrier', 'bank']) await examine(company);

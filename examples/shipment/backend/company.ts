@@ -5,15 +5,14 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, decodeEventLog, encodeFunctionData, type Log, stringify, toHex } from 'viem';
 import { listener } from './events.ts';
-import { accountOf, artifact, type Company, connect, type Contract, explain } from './ledger.ts';
+import { accountOf, artifact, type Company, connect, type Contract, CONTRACTS, explain } from './ledger.ts';
 import { type Group, GROUP_OF, GROUPS, setting, tokenOf } from './ledger.ts';
 import { outbox } from './outbox.ts';
 
 type Call = [contract: Contract, functionName: string, args: unknown[]];
 
 const addresses: Record<Contract, Address> = JSON.parse(readFileSync(`${setting('DATA')}/contracts.json`, 'utf8'));
-const contracts = Object.keys(GROUP_OF) as Contract[];
-const abiAt = Object.fromEntries(contracts.map((it) => [addresses[it], artifact(it).abi]));
+const abiAt = Object.fromEntries(CONTRACTS.map((it) => [addresses[it], artifact(it).abi]));
 const exporter = accountOf('exporter').address;
 const importer = accountOf('importer').address;
 
@@ -41,8 +40,8 @@ export function start(company: Company) {
   const db = new DatabaseSync(`${setting('DATA')}/${company}.sqlite`, { timeout: 5000 });
   db.exec('CREATE TABLE IF NOT EXISTS events (ledger TEXT, block INTEGER, hash TEXT, name TEXT, args TEXT)');
   const { address } = accountOf(company);
-  const clients = { trade: connect(company, 'trade'), deal: connect(company, 'deal') };
-  const outboxes = { trade: outbox(db, 'trade', clients.trade), deal: outbox(db, 'deal', clients.deal) };
+  const clients = Object.fromEntries(GROUPS.map((it) => [it, connect(company, it)]));
+  const outboxes = Object.fromEntries(GROUPS.map((it) => [it, outbox(db, it, clients[it])]));
 
   function queue(id: string, [contract, functionName, args]: Call) {
     const data = encodeFunctionData({ abi: artifact(contract).abi, functionName, args });
@@ -60,7 +59,7 @@ export function start(company: Company) {
   }
 
   for (const group of GROUPS.filter((it) => tokenOf(company, it))) {
-    const watched = contracts.filter((it) => GROUP_OF[it] === group).map((it) => addresses[it]);
+    const watched = CONTRACTS.filter((it) => GROUP_OF[it] === group).map((it) => addresses[it]);
     repeat(`${company} reads ${group}`, listener(db, group, clients[group], watched, (log) => handle(group, log)));
     repeat(`${company} sends to ${group}`, outboxes[group].poll);
   }
@@ -68,11 +67,12 @@ export function start(company: Company) {
   /** Returns what the page shows. Every company asks for its balance, so that an outsider sees the node's own refusal. */
   async function view() {
     const payment = { address: addresses.Payment, abi: abiAt[addresses.Payment] };
-    const balance = clients.deal.readContract({ ...payment, functionName: 'balanceOf', args: [address] });
+    const balance = clients[GROUP_OF.Payment].readContract({ ...payment, functionName: 'balanceOf', args: [address] });
+    const newest = db.prepare('SELECT * FROM events ORDER BY rowid DESC LIMIT 2000').all();
     return {
       ...(await balance.then((euros) => ({ balance: euros }), (error) => ({ problem: explain(error) }))),
-      isInDeal: Boolean(tokenOf(company, 'deal')),
-      events: db.prepare('SELECT * FROM events ORDER BY rowid').all().map((it) => ({ ...it, args: JSON.parse(`${it.args}`) })),
+      isInDeal: Boolean(tokenOf(company, GROUP_OF.Payment)),
+      events: newest.reverse().map((it) => ({ ...it, args: JSON.parse(`${it.args}`) })),
       lastCall: db.prepare('SELECT outcome FROM outbox ORDER BY rowid DESC').get(),
     };
   }
@@ -83,6 +83,9 @@ export function start(company: Company) {
     queue(`page-${id}`, call);
   }
 
-  const proof = (hash: string) => clients.trade.transport.request({ method: 'althing_getReceiptProof', params: [hash] });
+  function proof(hash: string) {
+    return clients[GROUP_OF.Delivery].transport.request({ method: 'althing_getReceiptProof', params: [hash] });
+  }
+
   return { view, act, proof };
 }

@@ -5,25 +5,28 @@
 //   CARRIER_TRADE_TOKEN, …   its bearer token for each group that it belongs to
 //   NODE_EXTRA_CA_CERTS      for https, a file with the certificates to trust
 import { readFileSync } from 'node:fs';
-import { type Abi, BaseError, createWalletClient, type Hex, http, publicActions, RpcRequestError } from 'viem';
+import { type Abi, BaseError, createWalletClient, decodeErrorResult, type Hex, http, publicActions, RpcRequestError } from 'viem';
 import { privateKeyToAccount } from 'viem/accounts';
 
 export const COMPANIES = ['carrier', 'exporter', 'importer', 'bank'] as const;
 export const GROUPS = ['trade', 'deal'] as const;
 export const GROUP_OF = { BillOfLading: 'trade', Delivery: 'trade', Payment: 'deal' } as const;
+export const CONTRACTS = Object.keys(GROUP_OF) as Contract[];
 export type Company = (typeof COMPANIES)[number];
 export type Group = (typeof GROUPS)[number];
 export type Contract = keyof typeof GROUP_OF;
 export type Client = ReturnType<typeof connect>;
 
+const variable = (name: string) => name.toUpperCase().replaceAll('-', '_');
+
 export function setting(name: string): string {
-  const value = process.env[name.toUpperCase()];
-  if (!value) throw new Error(`set the environment variable ${name.toUpperCase()}`);
+  const value = process.env[variable(name)];
+  if (!value) throw new Error(`set the environment variable ${variable(name)}`);
   return value;
 }
 
 export const accountOf = (company: Company) => privateKeyToAccount(setting(`${company}_KEY`) as Hex);
-export const tokenOf = (company: Company, group: Group) => process.env[`${company}_${group}_TOKEN`.toUpperCase()];
+export const tokenOf = (company: Company, group: Group) => process.env[variable(`${company}_${group}_TOKEN`)];
 
 /** Returns a client that signs as the company, and uses one group at the company's own node. */
 export function connect(company: Company, group: Group) {
@@ -46,4 +49,15 @@ export function rpcError(error: unknown) {
   return error instanceof BaseError ? (error.walk((it) => it instanceof RpcRequestError) as RpcRequestError | null) : null;
 }
 
-export const explain = (error: unknown) => (error instanceof BaseError && error.details) || String(error);
+/** Returns an error as one sentence. The node does not know the contracts' custom errors, so they are decoded here. */
+export function explain(error: unknown): string {
+  const message = (error instanceof BaseError && error.details) || String(error);
+  if (message !== 'execution reverted') return message;
+  try {
+    const abi = CONTRACTS.flatMap((it) => artifact(it).abi);
+    const { errorName, args = [] } = decodeErrorResult({ abi, data: rpcError(error)?.data as Hex });
+    return `${message}: ${errorName}(${args.join(', ')})`;
+  } catch {
+    return message;
+  }
+}

@@ -11,9 +11,9 @@ const FILES: Record<string, string> = { 'index.html': 'text/html', 'page.js': 't
 const backends = new Map<string, ReturnType<typeof start>>(COMPANIES.map((it) => [it, start(it)]));
 
 async function route(request: IncomingMessage): Promise<[status: number, type: string, body: string]> {
-  const url = new URL(request.url!, `http://${request.headers.host}`);
-  if (!['127.0.0.1', 'localhost'].includes(url.hostname)) return [403, 'text/plain', 'unknown host'];
-  const [, first, resource, id] = url.pathname.split('/');
+  // Another site could otherwise reach this server by pointing its own name at 127.0.0.1.
+  if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? '')) return [403, 'text/plain', 'unknown host'];
+  const [, first, resource, id] = request.url!.split(/[/?]/);
   const file = first || 'index.html';
   if (file in FILES) return [200, FILES[file], readFileSync(new URL(`../web/${file}`, import.meta.url), 'utf8')];
   const backend = backends.get(first);

@@ -20,6 +20,8 @@ contract BillOfLading is ERC721("Bill of lading", "BOL"), AccessControl {
     }
 
     function issue(address shipper, string calldata goods, bytes32 hash) external onlyRole(CARRIER_ROLE) {
+        // Every company stores and shows this text.
+        require(bytes(goods).length <= 200, "describe the goods in at most 200 bytes");
         uint256 bill = ++count;
         documentHash[bill] = hash;
         emit Issued(bill, shipper, goods, hash);

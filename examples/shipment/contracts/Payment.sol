@@ -65,14 +65,16 @@ contract Payment is ERC20("Bank deposit", "EUR"), Ownable(msg.sender), Linked {
 
     /// Pays for a locked bill if its sale is accepted. A mismatch must not revert, or the bill would stay locked.
     function _processMessage(address, bytes32, bytes calldata, bytes calldata payload) internal override {
-        (uint256 sale, uint256 bill, address seller, address buyer) = abi.decode(payload, (uint256, uint256, address, address));
+        (uint256 sale, uint256 bill, address seller, address buyer, uint256 deadline) =
+            abi.decode(payload, (uint256, uint256, address, address, uint256));
         Sale memory terms = sales[sale];
-        bool isPaid = states[sale] == State.Accepted && terms.bill == bill && terms.seller == seller && terms.buyer == buyer;
+        bool isAgreed = states[sale] == State.Accepted && terms.bill == bill && terms.seller == seller && terms.buyer == buyer;
+        bool isPaid = isAgreed && block.timestamp <= deadline;
         if (isPaid) {
             states[sale] = State.Paid;
             emit Paid(sale, terms);
             _transfer(address(this), seller, terms.price);
         }
-        _send(abi.encode(bill, seller, buyer, isPaid));
+        _send(abi.encode(bill, deadline, isPaid));
     }
 }

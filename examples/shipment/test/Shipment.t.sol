@@ -11,6 +11,7 @@ interface Vm {
     function etch(address account, bytes calldata code) external;
     function expectRevert() external;
     function prank(address sender) external;
+    function warp(uint256 timestamp) external;
 }
 
 /// Stands in for the link. It keeps the last message, and delivers it on request.
@@ -27,15 +28,16 @@ contract Gateway {
     }
 }
 
-/// The test contract is the carrier, the bank and the exporter. Each test begins with an accepted sale.
+/// The test contract is the carrier, the issuer of the money and the exporter. Each test begins with an accepted sale.
 contract ShipmentTest {
     Vm constant vm = Vm(0x7109709ECfa91a80626fF3989D68f67F5b1DD12D);
     Gateway constant gateway = Gateway(address(0x1102));
     address constant IMPORTER = address(0xA);
     address constant STRANGER = address(0xB);
+    address constant BANK = address(0xC);
 
     BillOfLading bills = new BillOfLading();
-    Delivery delivery = new Delivery(bills);
+    Delivery delivery = new Delivery(bills, BANK);
     Payment payment = new Payment();
 
     function setUp() public {
@@ -75,6 +77,19 @@ contract ShipmentTest {
         assert(bills.ownerOf(1) == address(this) && payment.balanceOf(address(this)) == 0);
     }
 
+    function test_ArbiterDecidesOnlyWhenNoPaymentCanFollow() public {
+        delivery.lock(1, 1, IMPORTER);
+        vm.expectRevert();
+        vm.prank(BANK);
+        delivery.arbitrate(1, false);
+        vm.warp(block.timestamp + 3 days);
+        vm.prank(BANK);
+        delivery.arbitrate(1, false);
+        gateway.relay(payment);
+        gateway.relay(delivery);
+        assert(bills.ownerOf(1) == address(this) && payment.balanceOf(address(this)) == 0);
+    }
+
     function test_OnlyCarriersIssue() public {
         vm.expectRevert();
         vm.prank(STRANGER);
@@ -85,6 +100,6 @@ contract ShipmentTest {
         delivery.lock(1, 1, IMPORTER);
         vm.expectRevert();
         vm.prank(address(gateway));
-        delivery.receiveMessage(0, "another sender", abi.encode(1, STRANGER, STRANGER, true));
+        delivery.receiveMessage(0, "another sender", abi.encode(1, block.timestamp + 1 days, true));
     }
 }

@@ -50,7 +50,9 @@ function saleCard(events) {
 /** Returns a card for each bill or sale, newest first. */
 function cards(events, key, toCard) {
   const histories = Map.groupBy(events.filter((it) => key in it.args), (it) => it.args[key]);
-  return [...histories.values()].reverse().map(toCard).join('') || `<p>There is no ${key} yet.</p>`;
+  // The backend sends only the newest events, so an old history may lack its beginning.
+  const complete = [...histories.values()].filter(([first]) => ['Issued', 'Offered'].includes(first.name));
+  return complete.reverse().map(toCard).join('') || `<p>There is no ${key} yet.</p>`;
 }
 
 function dealPanel({ events, balance, problem, isInDeal }) {

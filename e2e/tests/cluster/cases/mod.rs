@@ -15,6 +15,7 @@ mod consortium;
 mod copies;
 mod decisions;
 mod deletion;
+mod demo;
 mod disaster;
 mod documents;
 mod drift;
@@ -158,6 +159,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(disaster::namespace_with_cert_manager_as_issuer_is_restored),
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
         case!(links::relayer_of_the_operator_settles_a_deal),
+        case!(demo::example_application_completes_a_shipment),
         case!(hsm::a_consortium_in_hsms_works_and_its_keys_are_found_nowhere),
         case!(hsm::running_agencies_move_their_keys_into_hsms),
         case!(hsm::a_node_returns_after_its_signer_is_killed_or_frozen),
