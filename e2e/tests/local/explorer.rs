@@ -197,7 +197,7 @@ async fn a_message_is_followed_to_the_other_group_and_back() -> anyhow::Result<(
     let url = desk.browser.run(code, json!([])).await?;
     assert!(url.as_str().is_some_and(|it| it.ends_with(&hash)), "{url}");
     desk.browser.open("/").await?;
-    desk.sees(&[("#group-1 .link", "Link to chain 663879682")]).await;
+    desk.sees(&[("#group-1 .link", "Link to group-2")]).await;
 
     // The relayer's calls and their events are housekeeping, except for the execution of the message.
     for (list, kept, hidden) in [
