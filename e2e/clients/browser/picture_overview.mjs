@@ -4,8 +4,10 @@ import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { enter } from './lib.mjs';
 
-const { Wallet, ZeroAddress } = createRequire(new URL('../js/', import.meta.url))('ethers');
+const { Wallet, hexlify, randomBytes } = createRequire(new URL('../js/', import.meta.url))('ethers');
 const SECONDS = 122;
+// The console hides empty transactions to the zero address as housekeeping.
+const payee = () => hexlify(randomBytes(20));
 const [address, file] = process.argv.slice(2);
 const { browser, page, faults } = await enter(address, { viewport: { width: 1360, height: 900 } });
 
@@ -19,7 +21,7 @@ async function trade(url, busiest, until) {
   const [wallet, chainId] = [Wallet.createRandom(), await call('eth_chainId')];
   for (let nonce = 0; Date.now() < until; await sleep(350 + 400 * Math.random())) {
     const count = Math.ceil(busiest * (0.55 + 0.3 * Math.sin(Date.now() / (1500 * busiest)) + 0.15 * Math.random()));
-    const sign = () => wallet.signTransaction({ chainId, nonce: nonce++, to: ZeroAddress, gasLimit: 21_000, gasPrice: 0, type: 0 });
+    const sign = () => wallet.signTransaction({ chainId, nonce: nonce++, to: payee(), gasLimit: 21_000, gasPrice: 0, type: 0 });
     const signed = await Promise.all(Array.from({ length: count }, sign));
     // The first nonce comes last, so that all go into one block.
     for (const raw of signed.reverse()) await call('eth_sendRawTransaction', raw);

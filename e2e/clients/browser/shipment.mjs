@@ -171,7 +171,8 @@ async function checkRefusedCalls() {
   const { address } = accountOf('bank');
   const list = (command) => althing('console', '--group', 'trade', '--as', 'bank', command, 'send', address);
   queue.add('waits', address, '0x');
-  queue.add('too much work', address, `0x${'01'.repeat(600_000)}`);
+  // The call asks the precompiled contract BLAKE2 for 100 million rounds.
+  queue.add('too much work', `0x${'9'.padStart(40, '0')}`, `0x05f5e100${'00'.repeat(209)}`);
   queue.add('too large', address, `0x${'00'.repeat(530_000)}`);
   // The call is ownerOf(999), which reverts with a custom error.
   queue.add('reverts', contracts().BillOfLading, `0x6352211e${(999).toString(16).padStart(64, '0')}`);
@@ -181,7 +182,8 @@ async function checkRefusedCalls() {
   await list('addPermittedAccounts');
   await until('the last call is finished', () => queue.poll().then(() => outcome('last')));
   assert.deepEqual([outcome('waits'), outcome('last')], ['success', 'success']);
-  for (const id of ['too much work', 'too large']) assert.match(outcome(id), /limit|too large/);
+  assert.match(outcome('too much work'), /work limit/);
+  assert.match(outcome('too large'), /too large/);
   assert.match(outcome('reverts'), /ERC721NonexistentToken\(999\)/);
 }
 
