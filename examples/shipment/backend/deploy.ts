@@ -20,7 +20,7 @@ function call(company: Company, contract: Contract, functionName: string, args: 
 }
 
 await deploy('carrier', 'BillOfLading');
-await deploy('carrier', 'Delivery', [addresses.BillOfLading, accountOf('bank').address]);
+await deploy('carrier', 'Delivery', [addresses.BillOfLading]);
 await deploy('bank', 'Payment');
 await call('carrier', 'Delivery', 'pair', [await connect('bank', 'deal').getChainId(), addresses.Payment]);
 await call('bank', 'Payment', 'pair', [await connect('bank', 'trade').getChainId(), addresses.Delivery]);

@@ -3,12 +3,13 @@ pragma solidity ^0.8.27;
 
 import {Ownable} from "@openzeppelin/contracts/access/Ownable.sol";
 import {ERC20} from "@openzeppelin/contracts/token/ERC20/ERC20.sol";
+import {Step} from "./Delivery.sol";
 import {Linked} from "./Linked.sol";
 
 /// Bank deposits in whole euros, and the sales that are paid with them, in the private group `deal`.
-/// This contract alone decides whether a sale happens. Its messages never contain the price.
+/// Its messages never contain the price.
 contract Payment is ERC20("Bank deposit", "EUR"), Ownable(msg.sender), Linked {
-    enum State { Unknown, Offered, Accepted, Paid, Cancelled }
+    enum State { Unknown, Offered, Accepted, Committed, Paid, Cancelled }
 
     struct Sale {
         uint256 bill;
@@ -53,28 +54,30 @@ contract Payment is ERC20("Bank deposit", "EUR"), Ownable(msg.sender), Linked {
         _transfer(msg.sender, address(this), terms.price);
     }
 
-    /// Either party may cancel a sale until it is paid.
+    /// Either party may cancel a sale until its money is committed.
     function cancel(uint256 sale) external {
         Sale memory terms = sales[sale];
         require(msg.sender == terms.buyer || msg.sender == terms.seller, "this is not your sale");
         if (states[sale] == State.Accepted) _transfer(address(this), terms.buyer, terms.price);
-        else require(states[sale] == State.Offered, "the sale is closed");
+        else require(states[sale] == State.Offered, "the sale can no longer be cancelled");
         states[sale] = State.Cancelled;
         emit Cancelled(sale, terms);
     }
 
-    /// Pays for a locked bill if its sale is accepted. A mismatch must not revert, or the bill would stay locked.
+    /// Commits the money for a locked bill, and later pays or refunds it, as Delivery has decided.
     function _processMessage(address, bytes32, bytes calldata, bytes calldata payload) internal override {
-        (uint256 sale, uint256 bill, address seller, address buyer, uint256 deadline) =
-            abi.decode(payload, (uint256, uint256, address, address, uint256));
+        (Step step, uint256 sale, uint256 bill, address seller, address buyer) =
+            abi.decode(payload, (Step, uint256, uint256, address, address));
         Sale memory terms = sales[sale];
-        bool isAgreed = states[sale] == State.Accepted && terms.bill == bill && terms.seller == seller && terms.buyer == buyer;
-        bool isPaid = isAgreed && block.timestamp <= deadline;
-        if (isPaid) {
-            states[sale] = State.Paid;
-            emit Paid(sale, terms);
-            _transfer(address(this), seller, terms.price);
+        if (step == Step.Locked) {
+            bool isAgreed = states[sale] == State.Accepted && terms.bill == bill && terms.seller == seller && terms.buyer == buyer;
+            if (isAgreed) states[sale] = State.Committed;
+            return _send(abi.encode(sale, bill, seller, buyer, isAgreed));
         }
-        _send(abi.encode(bill, deadline, isPaid));
+        require(states[sale] == State.Committed, "the sale is not committed");
+        states[sale] = step == Step.Delivered ? State.Paid : State.Cancelled;
+        if (step == Step.Delivered) emit Paid(sale, terms);
+        else emit Cancelled(sale, terms);
+        _transfer(address(this), step == Step.Delivered ? terms.seller : terms.buyer, terms.price);
     }
 }

@@ -11,7 +11,6 @@ interface Vm {
     function etch(address account, bytes calldata code) external;
     function expectRevert() external;
     function prank(address sender) external;
-    function warp(uint256 timestamp) external;
 }
 
 /// Stands in for the link. It keeps the last message, and delivers it on request.
@@ -34,10 +33,9 @@ contract ShipmentTest {
     Gateway constant gateway = Gateway(address(0x1102));
     address constant IMPORTER = address(0xA);
     address constant STRANGER = address(0xB);
-    address constant BANK = address(0xC);
 
     BillOfLading bills = new BillOfLading();
-    Delivery delivery = new Delivery(bills, BANK);
+    Delivery delivery = new Delivery(bills);
     Payment payment = new Payment();
 
     function setUp() public {
@@ -57,6 +55,7 @@ contract ShipmentTest {
         delivery.lock(1, 1, buyer);
         gateway.relay(payment);
         gateway.relay(delivery);
+        if (payment.states(1) == Payment.State.Committed) gateway.relay(payment);
     }
 
     function test_BillAndMoneyChangeHandsForGood() public {
@@ -77,17 +76,16 @@ contract ShipmentTest {
         assert(bills.ownerOf(1) == address(this) && payment.balanceOf(address(this)) == 0);
     }
 
-    function test_ArbiterDecidesOnlyWhenNoPaymentCanFollow() public {
+    function test_SellerWhoTakesTheBillBackIsNotPaid() public {
         delivery.lock(1, 1, IMPORTER);
-        vm.expectRevert();
-        vm.prank(BANK);
-        delivery.arbitrate(1, false);
-        vm.warp(block.timestamp + 3 days);
-        vm.prank(BANK);
-        delivery.arbitrate(1, false);
         gateway.relay(payment);
+        vm.expectRevert();
+        vm.prank(IMPORTER);
+        payment.cancel(1);
+        delivery.unlock(1);
         gateway.relay(delivery);
-        assert(bills.ownerOf(1) == address(this) && payment.balanceOf(address(this)) == 0);
+        gateway.relay(payment);
+        assert(bills.ownerOf(1) == address(this) && payment.balanceOf(IMPORTER) == 100);
     }
 
     function test_OnlyCarriersIssue() public {
@@ -100,6 +98,6 @@ contract ShipmentTest {
         delivery.lock(1, 1, IMPORTER);
         vm.expectRevert();
         vm.prank(address(gateway));
-        delivery.receiveMessage(0, "another sender", abi.encode(1, block.timestamp + 1 days, true));
+        delivery.receiveMessage(0, "another sender", abi.encode(1, 1, address(this), IMPORTER, true));
     }
 }
