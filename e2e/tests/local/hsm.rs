@@ -130,8 +130,10 @@ async fn an_imported_node_key_is_a_sealer_that_is_down_while_its_hsm_fails() {
         hsm.begin(fault).unwrap();
         let is_down = || async { node.page("/readyz?group=1").await.is_none() };
         until("node-0 to be down", PATIENCE, is_down).await.unwrap();
-        let findings = says(&consortium, &["doctor"]).await;
-        assert!(findings.contains(cause), "{findings}");
+        // The supervisor restarts a signer that hangs, and meanwhile the finding is that it cannot be reached.
+        let names_cause = || async { says(&consortium, &["doctor"]).await.contains(cause) };
+        let named = until("doctor to name the cause", PATIENCE, names_cause).await;
+        assert!(named.is_ok(), "{}", says(&consortium, &["doctor"]).await);
         goes_on().await;
         hsm.end(fault).unwrap();
         node.votes_in(1).await.unwrap();
