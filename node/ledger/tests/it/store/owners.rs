@@ -231,7 +231,7 @@ fn changed_or_missing_vote_is_refused() {
 }
 
 #[test]
-fn blocks_and_votes_never_read_the_store() {
+fn blocks_votes_and_waiting_clients_never_read_the_store() {
     let machine = Machine::stored(330).successor();
     let process = machine.start().unwrap();
     process.settle().unwrap();
@@ -244,6 +244,10 @@ fn blocks_and_votes_never_read_the_store() {
         assert!(ledger.state_latest().block_hash(height - 256).unwrap().is_some());
         assert!(ledger.sealers_begin_at(8).unwrap() && ledger.transaction(8, 0).unwrap().is_some());
         assert!(!ledger.has_recent_transaction(&transaction(2).hash()).unwrap());
+        // Every client that waits for a receipt asks this after each block.
+        let height_of = |number| ledger.recent_transaction_height(&transaction(number).hash()).unwrap();
+        assert_eq!(height_of(2), None);
+        assert_eq!(height_of(height * 2), (!height.is_multiple_of(3)).then_some(height));
         assert_eq!(machine.store.reads.load(Ordering::Relaxed), reads);
         process.settle().unwrap();
     }
