@@ -1,6 +1,7 @@
 //! The explorer of the web console, in Chromium.
 
 use std::path::PathBuf;
+use std::time::Instant;
 
 use alloy_primitives::{Address, Bytes, TxKind};
 use althing_e2e::{Browser, Consortium, Edition, Manifests, PATIENCE, Rpc, cache, repository, run};
@@ -227,6 +228,13 @@ async fn transfer_is_decoded(edition: Edition) {
     std::fs::write(desk.path("manifests/contracts/Token.json"), artifact).unwrap();
     std::fs::write(desk.path("manifests/contracts/Broken.json"), "{").unwrap();
     let token = desk.field(&["deploy", "Token", "Grain"], "contractAddress").await;
+    // The console reads the files again only every few seconds.
+    let is_read = "const answer = await page.request.get(`${origin}/groups/1/contracts`);
+        return (await answer.text()).includes('Broken.json')";
+    let began = Instant::now();
+    while desk.browser.run(is_read, json!([])).await.unwrap() != true {
+        assert!(began.elapsed() < PATIENCE, "the console does not read the new files");
+    }
     desk.browser.open("/groups/1/blocks").await.unwrap();
     assert_eq!(desk.search("token").await, "/groups/1/contracts#files");
     desk.sees(&[("#files li", &token[..10])]).await;
