@@ -117,6 +117,8 @@ pub(super) async fn join_as(member: &Member, group: ServedGroup, peers: Vec<Stri
     };
     let config = Config::new(TlsEdition::standard(), "127.0.0.1:0".parse()?, "a liar");
     let network = Network::start(config, settings, &mut Registry::default()).await?;
+    // Nodes announce a group to an outsider only in reply to its own announcement.
+    network.set_public(group.group, true);
     network.set_groups(vec![group]);
     Ok(network)
 }
