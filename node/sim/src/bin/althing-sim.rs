@@ -1,8 +1,10 @@
 //! The simulator's command line. docs/contributing/simulator.md explains how to use it.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::ops::Range;
 use std::process::ExitCode;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant, SystemTime};
 
 use althing_sim::{Counts, Coverage, Fault, Feature, Options, Report, Selection, Verbosity, run};
@@ -129,7 +131,8 @@ struct Totals {
     coverage: Coverage,
     reached: Selection,
     failed: Vec<u64>,
-    last_progress: Duration,
+    /// The seeds that are running, each with the time at which it began.
+    running: BTreeMap<u64, Instant>,
 }
 
 /// Runs the seeds, prints the summary, and returns whether all were clean.
@@ -152,18 +155,29 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
     let next_seed = || {
         let mut totals = totals.lock();
         let goes_on = began.elapsed().as_secs() < limit_seconds && (arguments.keep_going || totals.failed.is_empty());
-        goes_on.then(|| totals.remaining.next()).flatten()
+        let seed = goes_on.then(|| totals.remaining.next()).flatten()?;
+        totals.running.insert(seed, Instant::now());
+        Some(seed)
     };
     std::thread::scope(|scope| {
-        for _ in 0..threads {
+        // Nothing is sent. The channel closes when the last thread has ended.
+        let (sender, receiver) = mpsc::channel::<()>();
+        for sender in std::iter::repeat_n(sender, threads) {
             scope.spawn(|| {
                 while let Some(seed) = next_seed() {
-                    match std::panic::catch_unwind(|| run(seed, options)) {
-                        Ok(report) => totals.lock().add(&report, began.elapsed(), arguments),
-                        Err(_) => totals.lock().failed.push(seed),
+                    let report = std::panic::catch_unwind(|| run(seed, options));
+                    let mut totals = totals.lock();
+                    totals.running.remove(&seed);
+                    match report {
+                        Ok(report) => totals.add(&report, arguments),
+                        Err(_) => totals.failed.push(seed),
                     }
                 }
+                drop(sender);
             });
+        }
+        while receiver.recv_timeout(PROGRESS_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            totals.lock().print_progress(began.elapsed());
         }
     });
     let totals = totals.into_inner();
@@ -203,7 +217,7 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
 }
 
 impl Totals {
-    fn add(&mut self, report: &Report, elapsed: Duration, arguments: &Arguments) {
+    fn add(&mut self, report: &Report, arguments: &Arguments) {
         self.runs += 1;
         self.counts.add(&report.counts);
         self.coverage.add(&report.reached);
@@ -214,14 +228,16 @@ impl Totals {
             // An error of the output shows again at the summary.
             let _ = print_report(report, if arguments.keep_going { 0 } else { LAST_LINES });
         }
-        if elapsed >= self.last_progress + PROGRESS_INTERVAL {
-            self.last_progress = elapsed;
-            eprintln!(
-                "{} seeds after {} s, {} failed",
-                self.runs,
-                elapsed.as_secs(),
-                self.failed.len()
-            );
+    }
+
+    /// Prints the totals so far, and names the slow seeds, so that one that never ends can be replayed.
+    fn print_progress(&self, elapsed: Duration) {
+        let (runs, failed) = (self.runs, self.failed.len());
+        eprintln!("{runs} seeds after {} s, {failed} failed", elapsed.as_secs());
+        for (seed, began) in &self.running {
+            if began.elapsed() > PROGRESS_INTERVAL {
+                eprintln!("seed {seed} has been running for {} s", began.elapsed().as_secs());
+            }
         }
     }
 
