@@ -49,7 +49,8 @@ impl Load {
                     if stop.load(Ordering::Relaxed) {
                         return;
                     }
-                    let Some(receipt) = include(&account, nonce, sign, &nodes, index, patience, &stop).await else {
+                    let first = index + usize::try_from(nonce).unwrap_or(0);
+                    let Some(receipt) = include(sign(&account, nonce), &nodes, first, patience, &stop).await else {
                         return;
                     };
                     acknowledged.lock().await.insert(receipt.transaction_hash, receipt);
@@ -81,20 +82,25 @@ impl Load {
     }
 }
 
+/// Sends a signed transaction, given as hex with its hash, to node after node, and returns its receipt.
+///
+/// # Panics
+/// If no node has returned the receipt after `patience`.
+pub async fn commit(transaction: (String, B256), nodes: &[Rpc], patience: Duration) -> Receipt {
+    let receipt = include(transaction, nodes, 0, patience, &AtomicBool::new(false)).await;
+    receipt.expect("nobody can stop it")
+}
+
 /// Sends one transaction to node after node until somebody returns its receipt. A returned hash promises nothing, so the
 /// same bytes are sent again until then.
 async fn include(
-    account: &Account,
-    nonce: u64,
-    sign: Sign,
+    (raw, hash): (String, B256),
     nodes: &[Rpc],
-    first: usize,
+    mut turn: usize,
     patience: Duration,
     stop: &AtomicBool,
 ) -> Option<Receipt> {
-    let (raw, hash) = sign(account, nonce);
     let started = std::time::Instant::now();
-    let mut turn = first + usize::try_from(nonce).unwrap_or(0);
     while started.elapsed() < patience {
         let to = &nodes[turn % nodes.len()];
         let from = &nodes[(turn + 1) % nodes.len()];
@@ -109,10 +115,7 @@ async fn include(
             return None;
         }
     }
-    panic!(
-        "transaction {hash} of {} was not included within {patience:?} by anybody",
-        account.address()
-    );
+    panic!("transaction {hash} was not included within {patience:?} by anybody");
 }
 
 /// Checks on one node that everything acknowledged is where it was said to be.

@@ -74,8 +74,8 @@ impl Rpc {
         })
     }
 
-    /// The same client, which shows an admin token.
-    pub(crate) fn with_token(self, token: &str) -> anyhow::Result<Self> {
+    /// The same client, which shows a bearer token.
+    pub fn with_token(self, token: &str) -> anyhow::Result<Self> {
         let http = builder().default_headers(authorization(Some(token))?).build()?;
         Ok(Self { http, ..self })
     }

@@ -116,14 +116,21 @@ impl Trader {
         Ok(())
     }
 
+    /// Signs a call with the account's next nonce, and returns it as hex with its hash.
+    pub fn sign(&mut self, to: Address, call: &impl SolCall) -> (String, B256) {
+        let nonce = self.nonce;
+        self.nonce += 1;
+        self.account
+            .sign(nonce, TxKind::Call(to), call.abi_encode().into(), 1_000_000)
+    }
+
     /// Sends calls at once, and returns how many have succeeded.
     pub async fn send(&mut self, to: Address, calls: impl IntoIterator<Item = impl SolCall>) -> anyhow::Result<usize> {
-        let inputs = Vec::from_iter(calls.into_iter().map(|call| call.abi_encode()));
-        let account = self.account.at(self.rpc.height().await?);
+        let calls = Vec::from_iter(calls);
+        self.account = self.account.at(self.rpc.height().await?);
         let mut hashes = vec![];
-        for input in inputs {
-            let (raw, _) = account.sign(self.nonce, TxKind::Call(to), input.into(), 1_000_000);
-            self.nonce += 1;
+        for call in calls {
+            let (raw, _) = self.sign(to, &call);
             hashes.push(self.rpc.send_raw(&raw).await?);
         }
         let mut successes = 0;

@@ -18,6 +18,8 @@ pack_images() {
   mkdir "$folder/images"
   ln -s "$dist"/*.tar "$folder/images"
   cp "$release_programs/althing-node-next" "$folder/$name"
+  # The company outside the cluster runs it as a program.
+  cp "$release_programs/althing-node-next" "$ALTHING_BIN"
   ONLY_IMAGES='signer-softhsm node-next' scripts/release/images.sh "$folder/$name" "$folder/images"
   export ALTHING_IMAGES=$folder/images
 }

@@ -22,8 +22,8 @@ async fn plugin(case: &Case, words: &str) -> anyhow::Result<String> {
     .await
 }
 
-/// Declares the link of the Group `own` to `peer`, and casts the vote.
-async fn open_link(case: &Case, own: &str, peer: &str) -> anyhow::Result<()> {
+/// Declares the link of the Group `own` to `peer`, and casts the votes of these agencies.
+pub(super) async fn open_link(case: &Case, own: &str, peer: &str, voters: &[&str]) -> anyhow::Result<()> {
     let offer: Value = serde_json::from_str(&plugin(case, &format!("link offer --group {peer} -o json")).await?)?;
     let link =
         json!({"chainId": offer["chainId"], "offer": offer["offer"], "trustDays": 14, "generation": 1, "change": 1});
@@ -34,9 +34,11 @@ async fn open_link(case: &Case, own: &str, peer: &str) -> anyhow::Result<()> {
         ensure!(change.to_string().contains("must approve"), "{change}");
         change["id"].as_str().map(str::to_owned).context("it has no id")
     });
-    plugin(case, &format!("vote {} --as agency-a", id.await?))
-        .await
-        .map(drop)
+    let id = id.await?;
+    for voter in voters {
+        plugin(case, &format!("vote {id} --as {voter}")).await?;
+    }
+    Ok(())
 }
 
 pub(crate) async fn relayer_of_the_operator_settles_a_deal(case: Case) -> anyhow::Result<()> {
@@ -55,8 +57,8 @@ pub(crate) async fn relayer_of_the_operator_settles_a_deal(case: Case) -> anyhow
     let mut payer = trader(2, &payment).await?;
     seller.pair_with(&payer).await?;
     payer.pair_with(&seller).await?;
-    open_link(&case, "group-1", "group-2").await?;
-    open_link(&case, "group-2", "group-1").await?;
+    open_link(&case, "group-1", "group-2", &["agency-a"]).await?;
+    open_link(&case, "group-2", "group-1", &["agency-a"]).await?;
 
     // The offer crosses while the relayer reaches the peer by a Secret, as that of another consortium.
     let client = case

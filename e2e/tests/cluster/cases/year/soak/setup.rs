@@ -1,4 +1,5 @@
-//! The consortium of the soak test: four companies in one namespace, each on a machine of its own.
+//! The consortium of the soak test: four companies in one namespace, each on a machine of its own, and later
+//! [a fifth](super::mill) outside the cluster.
 //!
 //! | node | keys | ledger | history | backups |
 //! | --- | --- | --- | --- | --- |
@@ -51,8 +52,13 @@ pub(super) async fn install_operator(case: &Case) -> anyhow::Result<()> {
     system.kubectl(&["rollout", "status", deployment]).await.map(drop)
 }
 
-/// Applies the manifests, which are those of the sample `hsm` with the other features added.
-pub(super) async fn apply_manifests(case: &Case, reader: &Reader, store: &Store, s3_url: &str) -> anyhow::Result<()> {
+/// Applies the manifests, which are those of the sample `hsm` with the other features added. Returns those of Althing's kinds.
+pub(super) async fn apply_manifests(
+    case: &Case,
+    reader: &Reader,
+    store: &Store,
+    s3_url: &str,
+) -> anyhow::Result<Vec<Value>> {
     store.offer(case, "carrier-0", "carrier-0").await?;
     let mut objects = sample_objects(case, &["bank"])?;
     objects.push(json!({
@@ -82,7 +88,9 @@ pub(super) async fn apply_manifests(case: &Case, reader: &Reader, store: &Store,
         }
     }
     let texts: Vec<_> = objects.iter().map(Value::to_string).collect();
-    case.apply(&texts.join("\n---\n")).await.map(drop)
+    case.apply(&texts.join("\n---\n")).await?;
+    objects.retain(|object| object["apiVersion"] == althing_crds::API_VERSION);
+    Ok(objects)
 }
 
 async fn configure_node(case: &Case, node: &str, spec: &mut Value) -> anyhow::Result<()> {
