@@ -3,7 +3,7 @@
 //!
 //! The signatures stay valid for ever, even on a document that the committee later abandoned, and whoever has that
 //! document can build a branch on it. No block shows which branch the group took. A node therefore accepts only a
-//! recovery that its own administrator has installed (ADR 0056).
+//! recovery that its own administrator has installed (ADR 0016).
 
 use std::cmp::Ordering;
 

@@ -1,5 +1,5 @@
 //! The work costs of operations. Work measures execution time: one unit is
-//! 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0043).
+//! 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0059).
 //!
 //! An operation's work equals its gas unless this file defines otherwise. Refunds do not reduce work, and gas that a
 //! failed frame forfeits is not counted. `make bench PART=gas` measures every operation against a block's time budget

@@ -4,7 +4,7 @@
 //! sealers form a quorum. It is first requested, then granted, and finally released or expired.
 //!
 //! The chain does not know which agency owns a node, so no account may monopolise the lease: waiting accounts form a
-//! queue, and an approved change takes precedence over a lease on a node that it needs (ADR 0056).
+//! queue, and an approved change takes precedence over a lease on a node that it needs (ADR 0015).
 
 use althing_types::{Address, NodeId};
 
@@ -184,7 +184,7 @@ impl Governance {
     }
 
     /// Checks that the current node-restart lease was requested at height `seen`, where 0 means that there is no lease.
-    /// This compare-and-set keeps a late or repeated call from affecting a newer lease (ADR 0027).
+    /// This compare-and-set keeps a late or repeated call from affecting a newer lease (ADR 0030).
     fn check_lease_version(&self, seen: u64) -> Result<(), GovernanceRefusal> {
         match self.lease.as_ref().map_or(0, |lease| lease.asked.height) {
             found if found == seen => Ok(()),

@@ -32,7 +32,7 @@ pub struct PendingChange {
 impl Governance {
     /// Returns whether the role change `change` was approved under its sequence number, expired before it
     /// was applied, and is still the latest decision on its node. A Kubernetes manifest that still requests the change
-    /// is then not outdated, although that number has been used (ADR 0021).
+    /// is then not outdated, although that number has been used (ADR 0012).
     pub fn has_lapsed(&self, change: &Change) -> bool {
         let ChangeRequest::Role(node, to) = change.request else {
             return false;
@@ -104,7 +104,7 @@ impl Governance {
             };
             self.drop_approved(&node);
             // Keeping the first number lets the operator vote again for an unchanged manifest if this approval expires
-            // too (ADR 0021).
+            // too (ADR 0012).
             let lapsed = self.lapsed.remove(&node);
             let again = lapsed.filter(|lapsed| (lapsed.to, lapsed.force) == (to, change.force));
             queued.push(ApprovedChange {

@@ -87,7 +87,7 @@ impl Governance {
         self.line.clear();
         self.proofs.clear();
         self.begin_epoch(now, LapseReason::Recovered);
-        // Otherwise operators would vote again for changes from before the recovery (ADR 0021).
+        // Otherwise operators would vote again for changes from before the recovery (ADR 0012).
         self.lapsed.clear();
         let approved = std::mem::take(&mut self.approved).into_iter();
         let (kept, dropped): (VecDeque<_>, VecDeque<_>) =

@@ -60,7 +60,7 @@ pub enum GovernanceRefusal {
     #[error("there is no such {0}")]
     Unknown(&'static str),
     /// The call refers to a vote, or a lease to take a node down, by the height at which it was recorded, but that
-    /// record has since been replaced or removed (ADR 0027).
+    /// record has since been replaced or removed (ADR 0030).
     #[error("the {what} has changed since it was read: the call names block {seen}, the chain has block {found}")]
     VersionMismatch {
         /// The kind of record that changed.

@@ -103,7 +103,7 @@ impl Trust {
         self.anchor.as_ref().map_or(self.genesis_height, |anchor| anchor.height)
     }
 
-    /// Returns the installed quorum-recovery documents, oldest first. A chain must have these and no others (ADR 0056).
+    /// Returns the installed quorum-recovery documents, oldest first. A chain must have these and no others (ADR 0016).
     pub fn recoveries(&self) -> &[RecoveredHeight] {
         &self.recoveries
     }

@@ -10,7 +10,7 @@ use crate::{B256, HashFn, SealerSet};
 /// A group's snapshot schedule. The state after every `interval`th block is a *snapshot*. The block a fifth of the
 /// interval later *commits* to it by including its hash.
 ///
-/// A vote can change the interval (ADR 0104), after which every block carries the schedule. A block's schedule describes
+/// A vote can change the interval (ADR 0039), after which every block carries the schedule. A block's schedule describes
 /// the heights from the last change up to the next block. For an earlier height, use the schedule of that block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Snapshots {

@@ -1,5 +1,5 @@
 //! Builds and signs transactions in FISCO's format (docs/reference/json-rpc.md). The format works in both editions, and the
-//! key determines the hash and signature algorithms (ADR 0027).
+//! key determines the hash and signature algorithms (ADR 0026).
 
 use alloy_primitives::{Bytes, TxKind, U256, hex};
 use althing_crypto::{AccountSignature, Signer};

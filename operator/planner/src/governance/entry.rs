@@ -51,7 +51,7 @@ impl Entry {
     }
 
     /// Returns the change number to vote under. This is the declared number, unless the change was approved and expired
-    /// before it was applied. It is then the next number, so that the change is voted on again (ADR 0021).
+    /// before it was applied. It is then the next number, so that the change is voted on again (ADR 0012).
     pub fn number_on(&self, state: &Governance) -> u64 {
         if state.has_lapsed(&self.change()) {
             state.next_number(&self.request.subject())

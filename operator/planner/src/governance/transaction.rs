@@ -78,7 +78,7 @@ pub fn sign_transactions(
 
 /// A call to the governance contract. A call that depends on the chain's state carries that precondition, and the chain
 /// refuses it if the state has changed. A stale call therefore has no effect, however late or often it arrives (ADR
-/// 0027).
+/// 0030).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Casts a vote for a proposal. The chain accepts it only if the change numbers are current, and neither the

@@ -54,7 +54,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns whether the identity is a certificate authority whose key is in a TLS Secret, where an outside issuer
-    /// such as cert-manager may replace it. Every other key is generated once (ADR 0092).
+    /// such as cert-manager may replace it. Every other key is generated once (ADR 0019).
     pub fn is_rekeyed_elsewhere(&self, identity: &Identity) -> bool {
         matches!(
             identity,

@@ -558,7 +558,7 @@ fn group_progress(group: &Outcome<PlannedGroup>, snapshot: Option<&GroupSnapshot
 }
 
 /// Returns a problem to report if the chain was restarted after a lost quorum, but `spec.recovery` neither is nor
-/// refers to the document that authorised the latest such restart (ADR 0056). Without it, a new node would stop syncing
+/// refers to the document that authorised the latest such restart (ADR 0016). Without it, a new node would stop syncing
 /// before the block that records the restart.
 fn missing_recovery(group: &PlannedGroup, chain: &ChainView) -> Option<NotReadyCause> {
     let newest = chain.governance.recoveries().last()?;

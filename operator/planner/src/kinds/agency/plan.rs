@@ -93,7 +93,7 @@ pub fn plan(
             let (certificate, keyless) =
                 match own_certificate(ctx, agency, chain, &keys.agency, answer.as_ref(), orders) {
                     Ok(certificate) => (certificate, None),
-                    // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
+                    // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0019).
                     Err(error) => match kept_certificate(ctx, agency, chain) {
                         Ok(kept) if !kept.has_key(ctx, &keys.agency.identity) => (kept, Some(error)),
                         _ => return Err(error),

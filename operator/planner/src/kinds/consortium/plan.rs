@@ -37,7 +37,7 @@ pub struct PlannedConsortium {
     /// only outside the namespace that runs the root CA.
     pub untrusting: Option<String>,
     /// The reason why the root CA key is unusable, if it is. This stops at most the issuing of agency certificates
-    /// (ADR 0092).
+    /// (ADR 0019).
     pub held: Option<PlanError>,
 }
 

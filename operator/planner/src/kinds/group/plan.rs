@@ -227,7 +227,7 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
 }
 
 /// Checks that the local members of a new group have reported support for its protocol version and its extensions. Their
-/// image may be older than the operator, or a user's own build (ADR 0049).
+/// image may be older than the operator, or a user's own build (ADR 0097).
 fn check_programs(ctx: &Context<'_>, group: &ValidatedGroup, genesis: &althing_types::Genesis) -> Outcome<()> {
     let version = genesis.protocol_version;
     if version == PROTOCOL_VERSION_DEFAULT && genesis.extensions.is_empty() {

@@ -1,4 +1,4 @@
-//! An authority whose Secret is overwritten, as cert-manager does at each renewal (ADR 0092).
+//! An authority whose Secret is overwritten, as cert-manager does at each renewal (ADR 0019).
 
 use althing_planner::health::status::ConditionType;
 use althing_planner::name::AgencyName;
