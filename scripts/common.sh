@@ -7,6 +7,7 @@ set +m
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cache=${ALTHING_CACHE:-$HOME/.cache/althing}
 version=$(sed -n 's/^version = "\(.*\)"$/\1/p' "$root/Cargo.toml" | head -n 1)
+repository=$(sed -n 's/^repository = "\(.*\)"$/\1/p' "$root/Cargo.toml")
 programs=${CARGO_TARGET_DIR:-$root/target}/debug
 venv=$cache/venv
 tools=$cache/tools

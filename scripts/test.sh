@@ -59,6 +59,7 @@ target_tests() {
 check_sources() {
   "$1" 'formatting' cargo fmt --all --check
   "$1" 'references to pages' scripts/check/references.py
+  "$1" "copies of the repository's address" scripts/release/address.py --check
   "$1" 'unused settings' scripts/check/settings.py
   "$1" "the simulator's mutants" scripts/check/mutants.py --check
   "$1" "the simulator's unreached refusals" scripts/check/refusals.py --check

@@ -1,10 +1,7 @@
 # A tag vX.Y.Z on a commit of main publishes what `make dist` makes on a machine of each architecture, once all tests have passed.
 #
-# The files of a release and the images in the registry are attested; docs/guides/install.md says how they are verified. Images go to
-# IMAGE_REGISTRY/althing/{node,operator,bridge,console,machine} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
-# the chart takes as `image.registry`, such as registry.example.com. The variable REGISTRY_USER and the secret REGISTRY_PASSWORD log in there.
-# Keep these three in the environment `release`, let it be used only by tags that a second person approves, protect the tags v* by a
-# ruleset, and turn immutable releases on.
+# The files of a release and the images in the registry are attested; docs/guides/install.md says how they are verified.
+# "Publish a release" in CONTRIBUTING.md lists the settings that this workflow needs.
 name: release
 on:
   push:
@@ -23,6 +20,8 @@ jobs:
         run: |
           git merge-base --is-ancestor HEAD refs/remotes/origin/main
           grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: The address in Cargo.toml is that of this repository
+        run: grep -qixF "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" Cargo.toml
   test:
     needs: tag
     uses: ./.github/workflows/test-full.yaml

@@ -72,6 +72,7 @@ pack() {
   local context=$1 archive=$2 storage=$1/storage
   local buildah=(buildah --storage-driver vfs --root "$storage/root" --runroot "$storage/run")
   "${buildah[@]}" bud --quiet --isolation chroot --timestamp 0 --build-arg "VERSION=$version" \
+    ${repository:+--label "org.opencontainers.image.source=$repository"} \
     --tag "$name" --file "deploy/container/$image.Containerfile" "$context/files" >/dev/null
   rm -f "$archive.new"
   "${buildah[@]}" push --quiet "$name" "docker-archive:$archive.new:$name" >/dev/null
