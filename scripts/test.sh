@@ -66,7 +66,7 @@ check_sources() {
   "$1" 'import cycles' scripts/check/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
   "$1" 'licences and sources of dependencies' scripts/check/supply_chain.sh deny
-  "$1" 'doctests of scripts' python3 -m doctest scripts/check/cycles.py scripts/check/{references,refusals,settings}.py
+  "$1" 'doctests of scripts' python3 -m doctest scripts/check/cycles.py scripts/check/{references,refusals,settings}.py scripts/release/relink.py
   "$1" 'shared Cargo features' scripts/check/features.py
   "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }

@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Reports references in tracked files to missing pages, spec sections, ADRs, link targets and anchors, and pages that the book lacks."""
+"""Reports references in tracked files to missing pages, spec sections, ADRs, link targets and anchors, and pages that the book lacks.
+
+    scripts/check/references.py          checks the repository
+    scripts/check/references.py FOLDER   checks only the links and anchors of the pages in this folder, such as an unpacked release archive
+"""
 
 import posixpath
 import re
@@ -8,6 +12,7 @@ import sys
 from pathlib import Path
 from urllib.parse import unquote
 
+ROOT = Path(__file__).resolve().parents[2]
 SELF = "scripts/check/references.py"  # Skipped: its examples are dead on purpose.
 CONTENTS = "docs/SUMMARY.md"
 RECORDS = "docs/adr/README.md"
@@ -63,6 +68,19 @@ def dead_citations(text, files):
                 yield match.start(), f"no ADR {number}"
 
 
+def links(page, text):
+    """Yields (match, target, anchor) for each relative link of a Markdown page. The target is a path from the root."""
+    for match in LINK.finditer(blank(CODE, blank(FENCE, text))):
+        path, _, anchor = unquote(match[1]).partition("#")
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(page), path)) if path else page
+        yield match, target, anchor
+
+
+def exists(target, files):
+    """Returns whether the path is one of the files, or a folder that contains one."""
+    return target == "." or any(f"{name}/".startswith(f"{target}/") for name in files)
+
+
 def dead_links(page, files):
     r"""Yields (offset, message) for the relative links of a Markdown page.
 
@@ -70,10 +88,8 @@ def dead_links(page, files):
     >>> [message for _, message in dead_links("d/a.md", {"d/a.md": text})]
     ['dead link gone', 'dead anchor a.md#end']
     """
-    for match in LINK.finditer(blank(CODE, blank(FENCE, files[page]))):
-        path, _, anchor = unquote(match[1]).partition("#")
-        target = posixpath.normpath(posixpath.join(posixpath.dirname(page), path)) if path else page
-        if target != "." and not any(f"{name}/".startswith(f"{target}/") for name in files):
+    for match, target, anchor in links(page, files[page]):
+        if not exists(target, files):
             yield match.start(), f"dead link {match[1]}"
         elif anchor and target.endswith(".md") and anchor not in anchors(files[target]):
             yield match.start(), f"dead anchor {match[1]}"
@@ -98,20 +114,44 @@ def read(path):
     return path.read_text("utf-8", "replace") if path.is_file() else ""
 
 
-def main():
-    root = Path(__file__).resolve().parents[2]
-    names = subprocess.check_output(["git", "ls-files", "-z"], cwd=root, text=True).split("\0")
-    files = {name: read(root / name) for name in names if name and (root / name).exists()}
-    errors = [f"{name}:1: not listed in {index}" for name, index in unlisted_pages(files)]
+def tracked_files():
+    """Returns the names of the files that Git tracks."""
+    names = subprocess.check_output(["git", "ls-files", "-z"], cwd=ROOT, text=True).split("\0")
+    return [name for name in names if name and (ROOT / name).exists()]
+
+
+def pages_in(folder):
+    """Returns the text of each Markdown page below a folder, by its name. Other files are listed with an empty text."""
+    paths = sorted(path for path in folder.rglob("*") if path.exists())
+    return {path.relative_to(folder).as_posix(): read(path) if path.suffix == ".md" else "" for path in paths}
+
+
+def located(name, text, found):
+    """Yields each (offset, message) of a file as FILE:LINE: MESSAGE."""
+    for offset, message in sorted(found):
+        line = text.count("\n", 0, offset) + 1
+        yield f"{name}:{line}: {message}"
+
+
+def errors_of_repository():
+    files = {name: read(ROOT / name) for name in tracked_files()}
+    for name, index in unlisted_pages(files):
+        yield f"{name}:1: not listed in {index}"
     for name, text in files.items():
         if name == SELF or "\0" in text:
             continue
         found = [*dead_citations(text, files), *(dead_links(name, files) if name.endswith(".md") else ())]
-        for offset, message in sorted(found):
-            line = text.count("\n", 0, offset) + 1
-            errors.append(f"{name}:{line}: {message}")
-    sys.exit("\n".join(errors) or 0)
+        yield from located(name, text, found)
+
+
+def errors_of_folder(folder):
+    files = pages_in(Path(folder))
+    if not files:
+        yield f"{folder}: expected a folder with files"
+    for name, text in files.items():
+        yield from located(name, text, dead_links(name, files))
 
 
 if __name__ == "__main__":
-    main()
+    errors = errors_of_folder(sys.argv[1]) if sys.argv[1:] else errors_of_repository()
+    sys.exit("\n".join(errors) or 0)

@@ -10,7 +10,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts" / "check"))
 
-from references import CODE, FENCE, LINK, RECORDS, blank
+from references import RECORDS, links
 
 
 def book_path(name):
@@ -20,11 +20,10 @@ def book_path(name):
 
 def relink(name, text, linked):
     """Points the links of a page into the book, and appends their targets to `linked`."""
-    for match in reversed(list(LINK.finditer(blank(CODE, blank(FENCE, text))))):
+    for match, target, _ in reversed(list(links(name, text))):
         path, mark, anchor = match[1].partition("#")
         if not path:
             continue
-        target = posixpath.normpath(posixpath.join(posixpath.dirname(name), path))
         if target == "docs":
             target = "docs/introduction.md"
         elif (ROOT / target / "README.md").is_file():

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Everything that a release publishes for this machine's architecture, in dist/:
 #
-#   althing-VERSION-linux-ARCH.tar.gz   the programs, their install script, man pages, completions, samples, documents, the bridge's
-#                                       contracts and licences; it runs on a machine without a toolchain
+#   althing-VERSION-linux-ARCH.tar.gz   the programs, their install script, man pages, completions, samples, examples, documents, the
+#                                       bridge's contracts and licences; it runs on a machine without a toolchain
 #   althing-{node,operator,bridge,console,machine}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
@@ -46,9 +46,18 @@ compile() {
   fi
 }
 
+# Copies the archive's files that come from the repository, and fails if a link in them is dead. This runs before the long build.
+documents() {
+  local folder=$dist/$name
+  mkdir "$folder"
+  git ls-files -z LICENSE ./*.md bench/README.md docs crds/{examples,manifests,policies} charts deploy examples |
+    xargs -0 cp --parents --no-dereference --target-directory "$folder"
+  scripts/release/relink.py "$folder" "${repository:+$repository/tree/v$version}"
+  scripts/check/references.py "$folder"
+}
+
 archive() {
   local folder=$dist/$name program shell
-  mkdir -p "$folder"
   for program in "${released[@]}" althing-signer; do
     strip --strip-all -o "$folder/${program#*=}" "$release_programs/${program#*=}"
   done
@@ -59,7 +68,6 @@ archive() {
     "$folder/$program" man "$folder/man/man1"
     for shell in bash zsh fish; do "$folder/$program" completion "$shell" >"$folder/completions/$program.$shell"; done
   done
-  git ls-files -z LICENSE ./*.md docs crds/manifests crds/policies charts deploy | xargs -0 cp --parents --no-dereference --target-directory "$folder"
   mkdir "$folder/bridge-contracts"
   cp -r "$bridge_contracts" "$folder/bridge-contracts"
   chmod -R a+rX "$folder/bridge-contracts"
@@ -124,6 +132,7 @@ fi
 scripts/setup.sh build images helm4 bridge
 rm -rf "$dist"
 mkdir -p "$dist"
+step 'documents, samples and examples' documents
 step 'programs (RocksDB is compiled: the first time takes 30 to 60 minutes on two cores)' compile
 step 'archive' archive
 step 'images' images
