@@ -32,6 +32,7 @@ mod process;
 mod rng;
 mod rpc;
 mod session;
+mod shipment;
 pub mod table;
 mod times;
 // The operator's file, and not its crate, which the harness would have to wait for in every build.
@@ -57,5 +58,6 @@ pub use process::{go_module, run};
 pub use rng::SeededRng;
 pub use rpc::{Receipt, Rpc, RpcError};
 pub use session::Session;
+pub use shipment::complete_shipment;
 pub use times::Stopwatch;
 pub use wait::{PATIENCE, patience, poll, report_time, until, until_some};

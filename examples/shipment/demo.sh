@@ -1,7 +1,12 @@
 #!/usr/bin/env bash
-# Runs the example on this machine until you press Ctrl-C. It needs `althing` on the path, and `npm ci` to have run.
+# Runs the example on this machine until you press Ctrl-C. It needs `althing`, and Node.js 26 with npm.
 set -euo pipefail
 cd "$(dirname "$0")"
+for program in althing node npm; do
+  command -v "$program" >/dev/null || { echo "$program is not on the path. The example needs Althing, and Node.js 26 with npm." >&2; exit 1; }
+done
+# npm writes this file last, so an interrupted installation is repeated.
+[ -f node_modules/.package-lock.json ] || npm ci --ignore-scripts --engine-strict
 # The example has its own state directory and ports, so it does not disturb another consortium.
 export DATA=${SHIPMENT_DATA:-$PWD/data}
 export ALTHING_STATE=$DATA/state

@@ -1,5 +1,6 @@
-// Completes a shipment in examples/shipment while its nodes and its backend are restarted: node shipment.mjs DATA
+// Completes a shipment in examples/shipment while its nodes and its backend are restarted: node shipment.mjs DATA [EXAMPLE]
 // DATA is a folder for the example's files. The script leaves bill-1.proof in the current folder, and no node running.
+// EXAMPLE is the folder of the example that runs, by default the checkout's.
 // If ALTHING_PICTURES names a folder, it gets pictures of the page.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -17,7 +18,7 @@ import { outbox } from '../../../examples/shipment/backend/outbox.ts';
 import { launch, watchedPage } from './lib.mjs';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-const EXAMPLE = join(import.meta.dirname, '../../../examples/shipment');
+const EXAMPLE = process.argv[3] ?? join(import.meta.dirname, '../../../examples/shipment');
 const PATIENCE_MS = Number(process.env.ALTHING_PATIENCE_MS ?? 180_000);
 const GATEWAY = '0x0000000000000000000000000000000000001102';
 const PRICE = 84_500;

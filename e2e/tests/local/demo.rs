@@ -1,12 +1,8 @@
 //! The example application in `examples/shipment`, with docs/tutorials/application.md and docs/guides/events.md.
 
-use std::time::Duration;
-
-use althing_e2e::{Page, Shell, first_missing, repository};
+use althing_e2e::{Page, complete_shipment, first_missing, repository};
 
 use crate::room;
-
-const BOUND: Duration = Duration::from_secs(900);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shipment_completes_and_each_event_is_handled_once_while_nodes_restart() -> anyhow::Result<()> {
@@ -23,25 +19,5 @@ async fn shipment_completes_and_each_event_is_handled_once_while_nodes_restart()
         assert_eq!(first_missing(&quote, &source, |text| text), None);
     }
 
-    let mut shell = Shell::new()?;
-    shell.set("EXAMPLE", &example);
-    // The example keeps its state directory in its data folder. This one is the shell's, whose nodes end with the case.
-    let shipment = r#"data=$(dirname "$ALTHING_STATE")
-        npm --prefix "$EXAMPLE" test
-        node "$EXAMPLE/../../e2e/clients/browser/shipment.mjs" "$data"
-        mkdir -p examples/shipment
-        ln -s "$data" examples/shipment/data
-        ln -s "$EXAMPLE/out" examples/shipment/out
-        "#;
-    let printed = shell.run_commands(shipment, BOUND).await?;
-    for line in printed.lines().filter(|line| line.starts_with("The first bill")) {
-        println!("{line}");
-    }
-
-    // No node runs any more.
-    let customs = tutorial.section("## Verify the transfer as customs")?;
-    let printed = shell.run_commands(&customs.commands()?, BOUND).await?;
-    let missing = first_missing(&customs.blocks("text")?.concat(), &printed, |text| text);
-    assert!(missing.is_none(), "{missing:?} is not in:\n{printed}");
-    Ok(())
+    complete_shipment(&example).await
 }

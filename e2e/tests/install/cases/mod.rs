@@ -69,6 +69,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         ],
         Ok("release") => vec![
             case!(release::archive_runs_the_first_tutorial_in_a_clean_debian),
+            case!(release::archive_runs_the_example_application),
             case!(release::install_script_refuses_a_damaged_archive),
             case!(release::packaged_charts_and_images_run_the_kubernetes_tutorial),
         ],

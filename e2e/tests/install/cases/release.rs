@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use althing_e2e::{Page, Shell, cache, run};
+use althing_e2e::{Page, Shell, cache, complete_shipment, run};
 use anyhow::{Context, ensure};
 use tokio::process::Command;
 
@@ -111,6 +111,12 @@ pub(crate) async fn install_script_refuses_a_damaged_archive(_site: &Site) -> an
         ensure!(!output.contains(".local"), "something was installed:\n{output}");
     }
     Ok(())
+}
+
+/// Runs the example application in the unpacked archive, with the programs that were installed from that archive.
+pub(crate) async fn archive_runs_the_example_application(_site: &Site) -> anyhow::Result<()> {
+    let example = given("ALTHING_UNPACKED")?.join("examples/shipment");
+    complete_shipment(&example).await
 }
 
 /// Follows the tutorial in the unpacked archive, but installs the operator from the packaged charts, as the guide to
