@@ -1,4 +1,4 @@
-//! Follows all tutorials in the book's order, in one bash with one state directory.
+//! Follows the tutorials in the book's order, in one bash with one state directory.
 //!
 //! Every `sh` block runs, except those under "Before you begin". A `text` block is an excerpt of the output of the `sh`
 //! block before it, in which `…` stands for any text. The case is among those of installation because the tutorial for
@@ -17,6 +17,8 @@ use crate::site::Site;
 pub(super) const PATIENCE: Duration = Duration::from_secs(720);
 /// The section that installs programs, which the test provides instead.
 pub(super) const PREPARATION: &str = "## Before you begin";
+/// The tutorial that is left to the cases of the example application, because its steps need a browser and Ctrl-C.
+const APPLICATION_TUTORIAL: &str = "tutorials/application.md";
 /// The namespace that the tutorial for Kubernetes creates.
 const NAMESPACE: &str = "grain";
 /// The line that separates the outputs of two steps.
@@ -97,7 +99,7 @@ fn shell(site: &Site, home: &Path) -> anyhow::Result<Shell> {
     Ok(shell)
 }
 
-/// Returns the steps of all tutorials in docs/SUMMARY.md. Before the first tutorial and after each one, a further step
+/// Returns the steps of the tutorials in docs/SUMMARY.md. Before the first tutorial and after each one, a further step
 /// prints the surroundings.
 fn steps(offset: u16) -> anyhow::Result<Vec<Step>> {
     let contents = std::fs::read_to_string(repository().join("docs/SUMMARY.md"))?;
@@ -110,6 +112,9 @@ fn steps(offset: u16) -> anyhow::Result<Vec<Step>> {
     let mut steps = vec![surroundings("the start")];
     for found in link.captures_iter(&contents) {
         let name = &found[1];
+        if name == APPLICATION_TUTORIAL {
+            continue;
+        }
         steps.extend(steps_of(name, offset)?);
         steps.push(surroundings(name));
     }
