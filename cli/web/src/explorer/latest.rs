@@ -9,11 +9,12 @@ use tokio::time::timeout;
 
 use super::housekeeping::Filtered;
 use super::known::{Known, Memory};
-use super::view::{View, group_name, moment, recipients};
+use super::view::{View, moment, recipients};
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::ledger::chain::{Chain, Listing, Summary};
 use crate::ledger::listing::ListFilter;
+use crate::states::group_name;
 use crate::t;
 use crate::ui;
 

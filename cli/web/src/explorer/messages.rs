@@ -7,9 +7,10 @@ use althing_link::abi::{GATEWAY, parse_interoperable_address};
 use althing_types::{B256, U256};
 use maud::{Markup, html};
 
-use super::view::{View, group_name, whole};
+use super::view::{View, whole};
 use crate::ledger::chain::Chain;
 use crate::ledger::logs::{LogFilter, Scan};
+use crate::states::group_name;
 use crate::{t, ui};
 
 /// The number of messages that one page follows. Each needs a search.

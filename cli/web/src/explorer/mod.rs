@@ -47,9 +47,10 @@ use crate::context::Context;
 use crate::ledger::chain::Chain;
 use crate::overview;
 use crate::page::{Answer, Page, Section};
+use crate::states::group_name;
 use crate::{t, ui};
 use known::Known;
-use view::{Tab, View, group_name};
+use view::{Tab, View};
 
 /// Handles the explorer's URLs: `/explorer`, `/search`, `/tx/…` and `/groups/…`.
 pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> anyhow::Result<Answer> {

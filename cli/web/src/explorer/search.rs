@@ -8,13 +8,14 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::known::Memory;
-use super::view::{fitting, group_name, name, sentence, value};
+use super::view::{fitting, name, sentence, value};
 use super::{contracts, tables};
 use crate::address::encode;
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::ledger::chain::{Chain, Header};
 use crate::page::{Answer, Page, Section};
+use crate::states::group_name;
 use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::number;

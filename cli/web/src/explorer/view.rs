@@ -18,6 +18,7 @@ use crate::address::encode;
 use crate::context::Context;
 use crate::ledger::chain::Summary;
 use crate::page::{Answer, Page, Section};
+use crate::states::group_name;
 use crate::t;
 use crate::ui::{self, Column, Table, Tone};
 use crate::words::{Language, count, number};
@@ -554,11 +555,6 @@ impl View<'_> {
             }
         }
     }
-}
-
-pub(super) fn group_name(cx: &Context, group: &GroupState) -> String {
-    let by_number = || t!(cx, "Group {id}", "群组 {id}", id = group.id);
-    group.name.as_ref().map_or_else(by_number, ToString::to_string)
 }
 
 fn address_in(field: &Field) -> Option<Address> {
