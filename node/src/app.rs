@@ -187,15 +187,6 @@ impl Node {
         })
     }
 
-    /// Returns the address to which the JSON-RPC listener is bound.
-    pub fn rpc_address(&self) -> SocketAddr {
-        self.rpc.local_addr
-    }
-
-    pub const fn groups(&self) -> &Arc<Groups> {
-        &self.groups
-    }
-
     /// Stops accepting requests, stops each group after its current block, and closes the peer connections.
     pub async fn stop(self) {
         self.stop.cancel();

@@ -94,11 +94,6 @@ impl Queue {
         self.inner().pause(namespace, Instant::now() + delay);
     }
 
-    /// Makes [`Queue::next`] check the queue again.
-    pub fn wake(&self) {
-        self.changed.notify_one();
-    }
-
     /// Waits for a namespace that is due and not being reconciled, and returns it. The caller must call [`Queue::done`]
     /// afterwards.
     pub async fn next(&self) -> String {

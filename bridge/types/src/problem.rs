@@ -105,9 +105,4 @@ impl Cause {
     pub fn is_warning(self) -> bool {
         self >= Self::FalseSignature
     }
-
-    /// Returns whether a problem with this cause can resolve itself without an administrator.
-    pub fn is_transient(self) -> bool {
-        matches!(self, Self::Unreachable | Self::CatchingUp | Self::Undeliverable)
-    }
 }

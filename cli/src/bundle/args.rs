@@ -23,18 +23,6 @@ pub struct ExportArgs {
     pub recipient: Option<String>,
 }
 
-impl ExportArgs {
-    /// Returns the `bundle export` arguments that export `group` and all of this namespace's agencies, with their
-    /// signatures of its genesis.
-    pub fn of_group(group: &str) -> Self {
-        Self {
-            agencies: vec![],
-            groups: vec![group.to_owned()],
-            recipient: None,
-        }
-    }
-}
-
 /// Arguments of `bundle inspect`.
 #[derive(Debug, Args)]
 pub struct InspectArgs {

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{
-    BlockTime, Change, ChangeRequest, Governance, Proposal, ProposalId, Role, Subject, SystemConfig,
-};
+use althing_governance::{Change, ChangeRequest, Governance, Proposal, ProposalId, Role, Subject, SystemConfig};
 use althing_planner::governance::tolerance::ToleranceChange;
 use althing_planner::governance::{
     self, AwaitedSealer, ChainView, Decision, Directory, Effect, Entry, Stage, TitleError, UnverifiedKey, Votable,
@@ -51,9 +49,6 @@ pub struct Approval {
     /// The committee members that have voted for the proposal, earliest first. Each is given by its agency's name, or by
     /// its account if the name is unknown.
     pub voted: Vec<String>,
-    /// The height and time of the block that recorded each vote, in the same order as `voted`.
-    #[serde(skip)]
-    pub voted_at: Vec<BlockTime>,
     /// The committee members that have not voted for the proposal, sorted by name.
     pub missing: Vec<String>,
     /// The sealers that a protocol upgrade still waits for, although it has enough votes.
@@ -132,7 +127,6 @@ impl Approval {
             votes: 0,
             needed: 0,
             voted: vec![],
-            voted_at: vec![],
             missing: vec![],
             awaited: vec![],
             asked_by: None,
@@ -316,7 +310,6 @@ impl<'a> Review<'a> {
             votes: state.weight_for(id),
             needed: state.required_weight(),
             voted: voted.iter().map(|(account, _)| names.agency(account)).collect(),
-            voted_at: voted.iter().map(|(_, at)| *at).collect(),
             missing,
             awaited: awaited_sealers(self.chain, requests[0], names).unwrap_or_default(),
             asked_by: votable.asked_by.clone(),

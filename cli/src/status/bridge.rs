@@ -135,11 +135,6 @@ impl BridgeVerdict {
 }
 
 impl BridgeState {
-    /// Returns whether the bridge is deployed, and has its wrapped token in the Group `group`.
-    pub fn uses(&self, group: &str) -> bool {
-        self.verdict != BridgeVerdict::NotDeployed && self.group.as_deref() == Some(group)
-    }
-
     /// Returns whether none of the namespace's bridge agents is known to have a problem. This is always true
     /// before the bridge is deployed, because no agent runs then.
     pub fn is_ready(&self) -> bool {

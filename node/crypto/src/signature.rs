@@ -1,6 +1,6 @@
 //! The format of account signatures, and the errors of signature verification.
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::U256;
 
 /// The length in bytes of a standard account signature: `r`, `s` and one parity byte.
 const PARITY_FORM: usize = 65;
@@ -132,9 +132,6 @@ pub enum SignatureError {
     /// The signature is well formed, but was not made over this digest by this key.
     #[error("the signature does not hold")]
     Mismatch,
-    /// The signature is valid, but for a different account than the expected one.
-    #[error("the signature is one of account {found}")]
-    OtherAccount { found: Address },
 }
 
 impl SignatureError {
@@ -150,7 +147,6 @@ impl SignatureError {
             Self::KeyOutOfRange => "key_out_of_range",
             Self::KeyOffCurve => "key_off_curve",
             Self::Mismatch => "mismatch",
-            Self::OtherAccount { .. } => "other_account",
         }
     }
 }

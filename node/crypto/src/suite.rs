@@ -56,24 +56,6 @@ pub trait Suite: Debug + Send + Sync {
     /// Returns the number of signatures from which [`Suite::recover_accounts`] is faster than verifying each alone.
     fn batch_min(&self) -> usize;
 
-    /// Verifies that `account` signed `digest`.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Suite::recover_account`], and with [`SignatureError::OtherAccount`] if the signer is another
-    /// account.
-    fn verify_account(
-        &self,
-        account: &Address,
-        digest: &B256,
-        signature: &AccountSignature,
-    ) -> Result<(), SignatureError> {
-        match self.recover_account(digest, signature)? {
-            found if found == *account => Ok(()),
-            found => Err(SignatureError::OtherAccount { found }),
-        }
-    }
-
     /// Parses an account's private key from PEM.
     ///
     /// # Errors

@@ -116,11 +116,6 @@ impl Rules {
         self.version
     }
 
-    /// Returns the maximum size of a deployed contract's code, in bytes.
-    pub const fn code_bytes_max(&self) -> usize {
-        self.revision.code_bytes_max
-    }
-
     /// Returns the maximum size of a contract's initialisation code, in bytes.
     pub const fn init_code_bytes_max(&self) -> usize {
         self.revision.code_bytes_max * 2

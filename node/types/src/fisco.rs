@@ -207,11 +207,6 @@ impl FiscoTransaction {
         }
     }
 
-    /// Returns whether the transaction creates a contract.
-    pub const fn is_creation(&self) -> bool {
-        self.request.to.is_create()
-    }
-
     /// Returns the address that the transaction calls, or `None` if it creates a contract.
     pub fn to(&self) -> Option<Address> {
         self.request.to.to().copied()

@@ -26,19 +26,13 @@ fn a_node_signature_holds_for_its_key_and_digest_only() {
 }
 
 #[test]
-fn an_account_is_found_from_its_signature_and_verified_by_it() {
+fn an_account_is_found_from_its_signature() {
     for edition in editions() {
         let suite = edition.suite;
         let key = suite.account_key_of(&SECRET).unwrap();
         let signature = key.sign(&DIGEST);
         assert_eq!(signature, key.sign(&DIGEST), "signing is deterministic");
         assert_eq!(suite.recover_account(&DIGEST, &signature), Ok(key.address()));
-        assert_eq!(suite.verify_account(&key.address(), &DIGEST, &signature), Ok(()));
-        let other = suite.account_key_of(&[8; 32]).unwrap();
-        assert_eq!(
-            suite.verify_account(&other.address(), &DIGEST, &signature),
-            Err(SignatureError::OtherAccount { found: key.address() })
-        );
         assert_ne!(suite.recover_account(&B256::ZERO, &signature), Ok(key.address()));
     }
 }

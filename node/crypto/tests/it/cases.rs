@@ -177,13 +177,11 @@ impl ValidInputs {
         let Ok(signature) = AccountSignature::from_bytes(&all[32..]) else {
             return Ok(());
         };
-        let held = self
-            .suite()
-            .verify_account(&account.address, &B256::from_slice(&all[..32]), &signature);
-        if held.is_ok() == (all == before) {
+        let signer = self.suite().recover_account(&B256::from_slice(&all[..32]), &signature);
+        if (signer == Ok(account.address)) == (all == before) {
             Ok(())
         } else {
-            Err(format!("an account signature, spoiled or not: {held:?}"))
+            Err(format!("an account signature, spoiled or not: {signer:?}"))
         }
     }
 

@@ -28,7 +28,6 @@ fn keys_digests_and_signatures_of_the_java_sdk_are_ours() {
         assert_eq!(digest, word(block["digest"]));
         let signature = hex::decode(block["signature"]).unwrap();
         let signature = AccountSignature::from_bytes(&signature).unwrap();
-        assert_eq!(suite.verify_account(&key.address(), &digest, &signature), Ok(()));
         assert_eq!(suite.recover_account(&digest, &signature), Ok(key.address()));
         assert_ne!(
             suite.recover_account(&Default::default(), &signature),

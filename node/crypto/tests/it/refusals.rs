@@ -184,7 +184,6 @@ fn a_signature_from_which_no_key_follows_is_refused() {
 
 #[test]
 fn every_refusal_has_a_word_of_its_own() {
-    let found = alloy_primitives::Address::ZERO;
     let all = [
         SignatureError::Length {
             found: 1,
@@ -198,7 +197,6 @@ fn every_refusal_has_a_word_of_its_own() {
         SignatureError::KeyOutOfRange,
         SignatureError::KeyOffCurve,
         SignatureError::Mismatch,
-        SignatureError::OtherAccount { found },
     ];
     let words: std::collections::BTreeSet<_> = all.iter().map(SignatureError::reason).collect();
     assert_eq!(words.len(), all.len());

@@ -91,14 +91,6 @@ impl Ledger {
         })))
     }
 
-    /// Returns the block with this hash, or `None` if the hash is unknown. Fails if the block is pruned or unreadable.
-    pub fn block_by_hash(&self, hash: &B256) -> Result<Option<Arc<StoredBlock>>, LedgerError> {
-        match self.height_of(hash)? {
-            Some(height) => self.block(height),
-            None => Ok(None),
-        }
-    }
-
     /// Returns a transaction's block height and its index in that block, or `None` if the hash is unknown.
     pub fn transaction_position(&self, hash: &B256) -> Result<Option<(u64, u32)>, LedgerError> {
         let stored = self

@@ -140,7 +140,7 @@ fn a_creation_has_no_address() {
     };
     let signed = creation.signed(signature());
     let read = FiscoTransaction::decode(&signed.encode()).unwrap();
-    assert!(read.is_creation());
+    assert_eq!(read.to(), None);
     assert_eq!(Transaction::decode(signed.encode(), hash).unwrap().to(), None);
 }
 

@@ -23,15 +23,6 @@ pub struct Claims<'a> {
 }
 
 impl<'a> Claims<'a> {
-    /// Collects the governance accounts that an Agency's `spec.external` claims. The result has no Nodes.
-    pub fn of_agency(agency: &'a str, consortium: &'a str, external: &ExternalAgency) -> Self {
-        Self {
-            agency,
-            accounts: accounts_in(external).into_iter().map(|it| (consortium, it)).collect(),
-            nodes: vec![],
-        }
-    }
-
     /// Creates the claim that the Node named `node` belongs to `agency`.
     pub fn of_node(agency: &'a str, node: &'a str) -> Self {
         Self {

@@ -75,7 +75,7 @@ fn a_reopened_ledger_is_the_ledger_that_was_closed() {
     assert_eq!(ledger.head(), head);
     assert_eq!(ledger.head().transactions_total, 20);
     assert_eq!(ledger.block(7).unwrap().unwrap(), block);
-    assert_eq!(ledger.block_by_hash(&block.hash).unwrap().unwrap(), block);
+    assert_eq!(ledger.height_of(&block.hash).unwrap(), Some(7));
     assert_eq!(ledger.certificate(20).unwrap().unwrap().block, head.hash);
     let state = ledger.state_latest();
     assert_eq!(state.account(&address(20)).unwrap().unwrap().balance, U256::from(20));
