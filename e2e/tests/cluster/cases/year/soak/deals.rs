@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256, U256};
+use alloy_sol_types::SolCall;
 use althing_e2e::cluster::Case;
 use althing_e2e::load::commit;
 use althing_e2e::operator::{Ledger, Object};
