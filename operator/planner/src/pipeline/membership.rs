@@ -33,9 +33,20 @@ impl Outcomes {
             return is_founder();
         };
         if let Some(chain) = self.chain_view(ctx, name) {
+            let governance = &chain.governance;
             let is_known =
-                chain.governance.sealers().as_slice().contains(id) || chain.governance.observers().contains(id);
-            return is_known || is_newer_member(ctx, node, group, chain);
+                |id: &NodeId| governance.sealers().as_slice().contains(id) || governance.observers().contains(id);
+            if is_known(id) || is_newer_member(ctx, node, group, chain) {
+                return true;
+            }
+            // Without a local member, the reports end when this node is taken out. The rules below must then decide
+            // already, or they would put it back in the next round.
+            let has_local_member = own_nodes(ctx)
+                .iter()
+                .any(|it| self.node_ids.get(it).is_some_and(is_known));
+            if has_local_member || !has_left(ctx, name, id) {
+                return false;
+            }
         }
         // Nobody is asked about a group once its last local member has been taken out of it. The files that this node still
         // has must not put it back, or it would be taken out and put back for ever.

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::Role;
+use althing_governance::{Governance, Role};
+use althing_planner::genesis::GenesisDocument;
 use althing_planner::health::status::ConditionType;
 use althing_planner::name::GroupName;
 use althing_planner::plan::NamespacePlan;
-use althing_types::GroupId;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
+use althing_types::{GroupId, NodeId, SealerSet};
 use serde_json::json;
 
-use super::{Fixture, member, status};
+use super::{Fixture, group, member, status};
 use crate::support::node;
 
 #[test]
@@ -103,4 +104,21 @@ fn group_reports_a_removal_unless_it_is_declared() {
         fixture.declare(agreed.clone());
         assert_eq!(is_reported(&mut fixture), wanted, "{agreed}");
     }
+}
+
+/// Only the nodes in a group are asked about its chain. If a report took the last of them out, the next plan would have no
+/// report and put it back.
+#[test]
+fn applicant_without_its_entry_is_planned_alike_with_and_without_a_report() {
+    let mut fixture = Fixture::new();
+    let mut genesis = GenesisDocument::recorded(&fixture.edge.observed.groups.genesis[&group()]).unwrap();
+    genesis.genesis.sealers = SealerSet::new(vec![NodeId::new([0xdd; 64])]);
+    fixture.chain = Governance::new(&genesis.genesis, genesis.hash);
+    fixture.publish_reports();
+    fixture.declare(member("node-5", "Observer", 1));
+    assert!(has_files_of_group_1(&fixture.plan(), "node-5"));
+    fixture.declare(json!({}));
+    let with_report = groups_of(&fixture.plan(), "node-5");
+    fixture.edge.observed.answers.chains.clear();
+    assert_eq!(groups_of(&fixture.plan(), "node-5"), with_report);
 }
