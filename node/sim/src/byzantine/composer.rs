@@ -258,18 +258,20 @@ impl Composer<'_, '_> {
                     .insert(vote.by.sealer, vote.by);
             }
         }
-        for ((slot, block), votes) in &mut seen {
-            let own = self
-                .own_keys
-                .iter()
-                .map(|key| self.context.sign_with(&**key, *slot, phase, *block));
-            votes.extend(own.map(|by| (by.sealer, by)));
-        }
+        // Only the chosen block is signed. With real signatures, signing all of them would take most of a run's time.
+        let own_ids: Vec<_> = self.own_keys.iter().map(|key| NodeId::new(key.public_key())).collect();
         let quorum = self.quorum();
-        if seen.values().any(|votes| votes.len() >= quorum) && self.context.random.per_mille(800) {
-            seen.retain(|_, votes| votes.len() >= quorum);
+        let has_quorum = |votes: &BTreeMap<NodeId, SignedBy>| {
+            let added = own_ids.iter().filter(|id| !votes.contains_key(id));
+            votes.len() + added.count() >= quorum
+        };
+        if seen.values().any(has_quorum) && self.context.random.per_mille(800) {
+            seen.retain(|_, votes| has_quorum(votes));
         }
-        let ((slot, block), votes) = self.context.random.choose(seen)?;
+        let ((slot, block), mut votes) = self.context.random.choose(seen)?;
+        let own = self.own_keys.iter();
+        let own = own.map(|key| self.context.sign_with(&**key, slot, phase, block));
+        votes.extend(own.map(|by| (by.sealer, by)));
         let false_vote = |it: &mut Self| it.false_signature(slot, phase, block);
         let votes = self.quorum_of(votes.into_values().collect(), |by| by.sealer, false_vote);
         Some(Arc::new(VoteCertificate {
