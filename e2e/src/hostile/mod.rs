@@ -144,6 +144,8 @@ impl<'a> Attacker<'a> {
         let said = tokio::time::timeout(PATIENCE, said).await.context("althing doctor")??;
         let mut findings: Vec<Value> = serde_json::from_slice(&said.stdout).context("althing doctor")?;
         findings.retain(|finding| taken.iter().all(|member| finding["where"] != member.name));
+        // The nodes cut a lying sealer off, so its group rightly reports it as down.
+        findings.retain(|finding| self.sealer.is_none() || finding["reason"] != "SealersDown");
         Ok(findings)
     }
 
