@@ -8,8 +8,8 @@
 use althing_types::Address;
 use althing_types::genesis::StateKind;
 use revm::bytecode::opcode::{
-    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, JUMPDEST, KECCAK256, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, SSTORE,
-    STATICCALL,
+    ADDMOD, CALL, CALLCODE, COINBASE, DELEGATECALL, DIV, JUMPDEST, KECCAK256, MOD, MULMOD, SDIV, SELFBALANCE, SMOD,
+    SSTORE, STATICCALL,
 };
 
 /// The work (metered execution time) that each opcode costs in addition to its gas. docs/spec/ledger.md 15 lists the totals.
@@ -19,7 +19,8 @@ pub(crate) const SURCHARGES: [u8; 256] = {
     while opcode < all.len() {
         all[opcode] = match opcode as u8 {
             // It checks the cancellation flag.
-            JUMPDEST => 1,
+            JUMPDEST => 1, // On some processors, it takes three times as long as the other instructions that push an address.
+            COINBASE => 4,
             SELFBALANCE => 9,
             DIV | SDIV | MOD | SMOD => 11,
             ADDMOD => 16,

@@ -200,9 +200,10 @@ impl StorageReader for Storage<'_, '_> {
         journal.load_account(contract).map_err(|error| error.0)?;
         let word = journal.sload(contract, slot).map_err(|error| error.0)?;
         if word.is_cold {
-            self.charge(COLD_READ_GAS)?;
+            // The slot has been read, so its work counts even if the call lacks the gas.
             let work = self.context.chain.disk_reads.work_of_slot(contract, slot, word.data);
             self.budget.charge_apart(0, work)?;
+            self.charge_done(COLD_READ_GAS)?;
             // Check the memory limit: the slot is now in the journal, and one call may read any number of slots.
             self.hold(0)?;
         }

@@ -1,7 +1,5 @@
 //! Rights where they count: a transaction, a call, a creation, a word that is written.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-
 use alloy_primitives::hex;
 use alloy_sol_types::{SolCall, sol};
 use althing_execution::{
@@ -9,7 +7,7 @@ use althing_execution::{
     call, create_access_list, decode_revert_reason, estimate_gas, execute_block, status,
 };
 use althing_types::call::{AccountOverride, BlockOverrides, CallRequest, StateOverrides, StorageOverride};
-use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
+use althing_types::{Address, B256, Bytes, StateReader, U256};
 
 use super::lifecycle::{freeze, unfreeze};
 use super::permission::{grant_write, insert, revoke_write};
@@ -357,33 +355,6 @@ fn asking_for_rights_warms_nothing() {
     }
 }
 
-/// A state that counts the words of the ledger's contracts that are read.
-struct CountingState<'a> {
-    state: &'a althing_execution::memory::MemoryState,
-    reads: AtomicUsize,
-}
-
-impl StateReader for CountingState<'_> {
-    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
-        self.state.account(address)
-    }
-    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        if [LIFE_CYCLE, PERMISSION, CHAIN_GOVERNANCE, althing_execution::GOVERNANCE].contains(address) {
-            self.reads.fetch_add(1, Ordering::Relaxed);
-        }
-        self.state.storage(address, slot)
-    }
-    fn code(&self, code_hash: &B256) -> Result<Bytes, StateError> {
-        self.state.code(code_hash)
-    }
-    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
-        self.state.block_hash(height)
-    }
-    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
-        self.state.block_ms(height)
-    }
-}
-
 #[test]
 fn where_nobody_made_a_rule_a_whole_block_reads_four_words() {
     let mut chain = Chain::new();
@@ -392,10 +363,8 @@ fn where_nobody_made_a_rule_a_whole_block_reads_four_words() {
     let transactions: Vec<_> = (10..60)
         .map(|number| Tx::call(sender(number), 0, caller, words(&[1, u64::from(number), 0])).make())
         .collect();
-    let state = CountingState {
-        state: &chain.state,
-        reads: AtomicUsize::new(0),
-    };
+    let contracts = [LIFE_CYCLE, PERMISSION, CHAIN_GOVERNANCE, althing_execution::GOVERNANCE];
+    let state = CountingState::new(&chain.state, &contracts);
     let executed = execute_block(
         &rules(),
         &state,

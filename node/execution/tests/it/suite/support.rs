@@ -1,6 +1,6 @@
 //! Contracts, senders and blocks the tests share.
 
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope, TxLegacy};
@@ -16,7 +16,7 @@ use althing_test_edition::Edition;
 use althing_types::genesis::{Cryptography, EvmHash};
 use althing_types::{
     Account, Address, B256, Bytes, ChangeSet, FiscoRequest, FiscoSignature, GroupId, HashFn, RecoveredTransaction,
-    Transaction, U256,
+    StateError, StateReader, Transaction, U256,
 };
 
 pub(crate) const CHAIN_ID: u64 = 20_260 * 32_768 + 1;
@@ -320,4 +320,43 @@ pub(crate) fn run_one(state: &MemoryState, tx: &Tx) -> (u32, Bytes) {
 
 pub(crate) fn to_b256(address: Address) -> B256 {
     address.into_word()
+}
+
+/// A state that counts how many slots of some contracts are read.
+pub(crate) struct CountingState<'a> {
+    state: &'a MemoryState,
+    contracts: &'a [Address],
+    pub(crate) reads: AtomicUsize,
+}
+
+impl<'a> CountingState<'a> {
+    pub(crate) const fn new(state: &'a MemoryState, contracts: &'a [Address]) -> Self {
+        let reads = AtomicUsize::new(0);
+        Self {
+            state,
+            contracts,
+            reads,
+        }
+    }
+}
+
+impl StateReader for CountingState<'_> {
+    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        self.state.account(address)
+    }
+    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        if self.contracts.contains(address) {
+            self.reads.fetch_add(1, Ordering::Relaxed);
+        }
+        self.state.storage(address, slot)
+    }
+    fn code(&self, code_hash: &B256) -> Result<Bytes, StateError> {
+        self.state.code(code_hash)
+    }
+    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
+        self.state.block_hash(height)
+    }
+    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
+        self.state.block_ms(height)
+    }
 }

@@ -1,7 +1,6 @@
 //! The contracts of the ledger itself: who takes part is decided by calls, and nothing else.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_crypto::NodeKey;
@@ -13,9 +12,7 @@ use althing_execution::{
 };
 use althing_governance::{Governance, Proposal, ProposalId, Role, SeenBlock, abi};
 use althing_types::genesis::{Committee, Seat};
-use althing_types::{
-    Account, Address, B256, Bytes, FiscoRequest, NodeId, RecoveredTransaction, SealerSet, StateError, StateReader, U256,
-};
+use althing_types::{Address, B256, Bytes, FiscoRequest, NodeId, RecoveredTransaction, SealerSet};
 
 use super::fisco::{request, with_sender};
 use super::genesis::genesis;
@@ -436,41 +433,11 @@ fn open_votes_are_shown_as_fisco_shows_them() {
     assert_eq!(text(&mut chain, queryVotesOfThresholdCall {}.abi_encode()), voted);
 }
 
-/// A state that counts the slots of the governance contract that are read.
-struct CountingState<'a> {
-    state: &'a MemoryState,
-    reads: AtomicUsize,
-}
-
-impl StateReader for CountingState<'_> {
-    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
-        self.state.account(address)
-    }
-    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        if *address == GOVERNANCE {
-            self.reads.fetch_add(1, Ordering::Relaxed);
-        }
-        self.state.storage(address, slot)
-    }
-    fn code(&self, code_hash: &B256) -> Result<Bytes, StateError> {
-        self.state.code(code_hash)
-    }
-    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
-        self.state.block_hash(height)
-    }
-    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
-        self.state.block_ms(height)
-    }
-}
-
 #[test]
 fn a_call_reads_no_more_of_the_state_than_it_has_gas_for() {
     let chain = Chain::new();
     let call = |gas: u64| {
-        let state = CountingState {
-            state: &chain.state,
-            reads: AtomicUsize::new(0),
-        };
+        let state = CountingState::new(&chain.state, &[GOVERNANCE]);
         let tx = Tx::call(sender(9), 0, CHAIN_GOVERNANCE, queryThresholdCall {}.abi_encode());
         let intrinsic = intrinsic_gas(&rules(), &tx.make().transaction);
         let block = context(chain.height);

@@ -376,12 +376,13 @@ fn receipt_has_no_output_when_work_does_not_cover_it() {
 
 #[test]
 fn instructions_do_their_documented_work() {
-    // JUMPDEST, DIV, ADDMOD, MULMOD, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
+    // JUMPDEST, DIV, ADDMOD, MULMOD, COINBASE, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
     for (opcode, gas, work) in [
         (0x5b, 1, 2),
         (0x04, 5, 16),
         (0x08, 8, 24),
         (0x09, 8, 36),
+        (0x41, 2, 6),
         (0x47, 5, 14),
         (0xf1, 2_600, 2_750),
     ] {

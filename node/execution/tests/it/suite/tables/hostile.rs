@@ -105,6 +105,25 @@ fn reading_a_large_row_counts_even_when_gas_runs_out() {
 }
 
 #[test]
+fn reading_a_slot_counts_even_when_gas_runs_out() {
+    let mut tables = Tables::new();
+    tables.fill("k", &["v".to_owned()]);
+    let (to, input) = select("k", "{}");
+    let call = || Tx::call(sender(7), 0, to, input.clone());
+    let intrinsic = althing_execution::intrinsic_gas(&rules(), &call().make().transaction);
+    let run = |gas| {
+        let state = CountingState::new(&tables.chain.state, &[TABLE_FACTORY, CRUD]);
+        let block = [call().gas(intrinsic + gas).make()];
+        let executed = althing_execution::execute_block(&rules(), &state, &NONE_USED, &context(1), &block, &NEVER);
+        (state.reads.into_inner(), executed.unwrap().usage[0].work)
+    };
+    let runs: Vec<_> = (0..100).map(|step| run(100 * step)).collect();
+    // This is the least gas with which the table's description is read.
+    let first = runs.windows(2).find(|pair| pair[0].0 < pair[1].0).unwrap();
+    assert_eq!(first[1].1 - first[0].1, 2_100 + 5_900);
+}
+
+#[test]
 fn value_of_16_mib_is_an_exception() {
     let step = register("Shop", "1", &place(1).to_string(), &"\0".repeat(16 << 20));
     let Ok(CallOutcome::Revert { output, status, .. }) = Tables::new().call(step, &StateOverrides::new()) else {
