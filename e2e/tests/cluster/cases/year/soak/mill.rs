@@ -22,7 +22,7 @@ mill join mill-invitation.yaml --nodes 1 --advertise $HOST -f ours
 id=$(cluster admit mill-application.yaml --phrase "$(cat ours/phrase.txt)" -f cluster | tee admit.txt | grep -oP '^0x\w+(?= in group-1)')
 cat admit.txt
 mill accept mill-welcome.yaml --phrase "$(cluster phrase -f cluster 2>/dev/null)" -f ours
-for agency in carrier exporter; do cluster vote $id --as $agency -f cluster; done
+for agency in bank carrier exporter; do cluster vote $id --as $agency -f cluster; done
 "#;
 
 /// A fault of the company's machine.
