@@ -24,6 +24,7 @@
 //! - `call`, `transfers`, `recorder`, `replay`: read-only calls, simulations and traces.
 //! - `protocol`, `versions`, `context`: the rules of each protocol version, and the block environment.
 //! - `genesis`, `stubs`: the initial state, and the accounts that protocol upgrades add.
+//! - `salt`: the word in the state that keeps outsiders from testing guesses against a state root.
 //! - `genesis_snapshot`: an initial state from another chain, which the first blocks load.
 //! - `memory`: an in-memory state for tests.
 //!
@@ -72,6 +73,7 @@ mod replay;
 mod resources;
 mod revert;
 mod rights;
+mod salt;
 mod self_destruct;
 mod sender;
 mod state;
@@ -101,6 +103,7 @@ pub use replay::trace_block;
 pub use resources::{ResourceLimits, Usage};
 pub use revert::decode_revert_reason;
 pub use rights::SendPermission;
+pub use salt::add_salt;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover, signed_digest};
 pub use stubs::Stubbed;
 pub use system::{

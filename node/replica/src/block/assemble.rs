@@ -12,7 +12,7 @@ use std::time::Duration;
 use althing_crypto::Suite;
 use althing_execution::{
     BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ParallelReport, PushOutcome, Rules, Stubbed, Versions,
-    Workers, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
+    Workers, add_salt, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
 use althing_ledger::{Ledger, PreparedState, Tip};
@@ -375,12 +375,14 @@ impl Assembler {
         unix_ms: u64,
         proposer: &NodeId,
         transactions: Vec<RecoveredTransaction>,
-        executed: ExecutedBlock,
+        mut executed: ExecutedBlock,
         transactions_root: Option<B256>,
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let cpu = self.clock.cpu_timer();
         let protocol_version = self.active_config.config().protocol_version;
         let parent = tip.head();
+        let hash_fn = self.suite.hash_fn();
+        add_salt(&mut executed.changes, tip.state(), &transactions, hash_fn)?;
         let prepared = tip.prepare(protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
         let governance = changed_governance(tip.state(), &executed.changes)?;
@@ -393,7 +395,6 @@ impl Assembler {
         if carried.as_ref().is_some_and(|carried| carried.sealers != next_sealers) {
             return Err(invalid("the recovery it begins with was not carried out"));
         }
-        let hash_fn = self.suite.hash_fn();
         let roots = Roots::of(
             &*self.clock,
             self.suite.as_ref(),

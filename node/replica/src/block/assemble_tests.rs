@@ -12,7 +12,7 @@ use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, Versions, Workers, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
 use althing_ledger::{BlockCommit, Ledger, RocksDb, Tip};
-use althing_types::genesis::{Committee, Seat, genesis_hash};
+use althing_types::genesis::{Committee, Seat, StateKind, genesis_hash};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{
     Address, Block, Bytes, CommitCertificate, FiscoRequest, FiscoSignature, Genesis, NodeId, ProofRoots,
@@ -217,6 +217,26 @@ fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -
     RecoveredTransaction {
         transaction: Arc::new(decoded.unwrap()),
         sender: ACCOUNT,
+    }
+}
+
+/// An outsider sees the state roots of some blocks, and may know everything that those blocks change except one value.
+#[test]
+fn state_root_depends_on_transactions_that_an_outsider_has_not_seen() {
+    for state in [StateKind::Storage, StateKind::Mpt] {
+        let genesis = Genesis { state, ..genesis() };
+        // The first blocks of both ledgers change the same nonce, by transactions that differ. The second blocks are equal.
+        let [one, other] = [100_000, 100_001].map(|gas_limit| {
+            let mut fixture = Fixture::of(&genesis);
+            let unseen = signed(genesis.evm_chain_id, 0, TxKind::Call(Address::ZERO), gas_limit, &[]);
+            fixture.write(fixture.build(&fixture.assembler, &[unseen]));
+            let sealed = fixture.build(&fixture.assembler, &fixture.transfers(1));
+            fixture.verify(&sealed).unwrap();
+            (sealed.block.header.state_root, sealed.executed.changes)
+        });
+        assert_ne!(one.0, other.0, "{state:?}");
+        // With `Storage`, a root covers only its parent's root, which the outsider may have, and these changes.
+        assert_ne!(one.1, other.1, "{state:?}");
     }
 }
 
