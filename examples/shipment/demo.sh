@@ -11,8 +11,6 @@ done
 export DATA=${SHIPMENT_DATA:-$PWD/data}
 export ALTHING_STATE=$DATA/state
 export ALTHING_PORT_OFFSET=${ALTHING_PORT_OFFSET:-500}
-port=$((8545 + ALTHING_PORT_OFFSET))
-for company in bank carrier exporter importer; do export "$(tr 'a-z-' 'A-Z_' <<<"$company")_URL=http://127.0.0.1:$((port++))"; done
 
 npm run --silent build &
 compiler=$!
@@ -22,6 +20,9 @@ mkdir -p -m 700 "$DATA"
 trap 'althing down' EXIT
 althing up -f "$DATA/manifests" --canary-seconds 3
 wait "$compiler"
+# A node whose usual port is taken gets another one, so the addresses are read and not computed.
+urls=$(althing status -o json | node -p 'JSON.parse(fs.readFileSync(0)).nodes.map((it) => `${it.agency.toUpperCase().replaceAll("-", "_")}_URL=${it.rpc}`).join(" ")')
+export $urls
 echo "Admitting the companies, linking the groups and deploying the contracts. Details: $DATA/setup.log"
 ./setup.sh &>"$DATA/setup.log" || { cat "$DATA/setup.log"; exit 1; }
 # The web console decodes the contracts whose ABIs are beside the manifests.

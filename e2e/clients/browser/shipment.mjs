@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { get } from 'node:http';
+import { createServer, get } from 'node:http';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { accountOf, COMPANIES, connect, GROUPS, tokenOf } from '../../../examples/shipment/backend/ledger.ts';
+import { accountOf, artifact, COMPANIES, connect, GROUP_OF, GROUPS, tokenOf } from '../../../examples/shipment/backend/ledger.ts';
 import { outbox } from '../../../examples/shipment/backend/outbox.ts';
 import { launch, watchedPage } from './lib.mjs';
 
@@ -26,9 +26,6 @@ const PRICE = 84_500;
 const data = resolve(process.argv[2]);
 process.env.ALTHING_PORT_OFFSET ??= '500';
 Object.assign(process.env, { DATA: data, SHIPMENT_DATA: data, ALTHING_STATE: join(data, 'state'), PORT: '0' });
-for (const [index, company] of COMPANIES.toSorted().entries()) {
-  process.env[`${company.toUpperCase()}_URL`] = `http://127.0.0.1:${8545 + Number(process.env.ALTHING_PORT_OFFSET) + index}`;
-}
 
 const althing = (...args) => promisify(execFile)('althing', args);
 const database = (company) => new DatabaseSync(join(data, `${company}.sqlite`), { timeout: PATIENCE_MS });
@@ -150,11 +147,11 @@ async function checkNothingIsSentTwice() {
   });
   await until('all calls succeed again', areAllFinished);
   const sent = (company, group) => connect(company, group).getTransactionCount(accountOf(company));
-  assert.equal(await sent('carrier', 'trade'), 6, 'four to deploy, and two bills');
+  assert.equal(await sent('carrier', 'trade'), 10, 'eight to deploy, and two bills');
   assert.equal(await sent('exporter', 'trade'), 2, 'the approval and the lock');
   assert.equal(await sent('exporter', 'deal'), 1, 'the offer');
   assert.equal(await sent('importer', 'deal'), 1, 'the acceptance');
-  assert.equal(await sent('bank', 'deal'), 4, 'three to deploy, and the replaced call');
+  assert.equal(await sent('bank', 'deal'), 6, 'five to deploy, and the replaced call');
 
   // A contract's nonce 0 is used by no transaction, so the node answers as it does for a pruned one.
   const db = new DatabaseSync(':memory:');
@@ -236,6 +233,43 @@ async function checkThePriceIsPrivate() {
   }
 }
 
+/** Checks that no company alone can freeze a contract, or limit who writes to it. */
+async function checkNoCompanyManagesAContract() {
+  for (const [name, address] of Object.entries(contracts())) {
+    const { stdout } = await althing('console', '--group', GROUP_OF[name], '--as', 'exporter', 'listContractStatusManager', address);
+    assert.deepEqual(stdout.toLowerCase().match(/0x[0-9a-f]{40}/g), [address], `the managers of ${name}`);
+  }
+}
+
+/** Checks that the page names the true parties of a sale that no form offers, and the true holder of a bill. */
+async function checkThePartiesAreNotAssumed() {
+  const [exporter, bank] = [accountOf('exporter').address, accountOf('bank').address];
+  const send = (name, functionName, args) => {
+    const call = { address: contracts()[name], abi: artifact(name).abi, functionName, args };
+    return connect('exporter', GROUP_OF[name]).writeContractSync({ chain: null, ...call, throwOnReceiptRevert: true });
+  };
+  await send('Payment', 'offer', [2n, exporter, 0n, `0x${'01'.repeat(32)}`]);
+  await send('Payment', 'accept', [2n]);
+  await actAs('importer');
+  const shown = (title) => page.locator('article', { has: page.getByRole('heading', { name: title }) });
+  await shown('Bill 2').getByText('Delivered').waitFor();
+  assert.equal(await shown('Bill 2').locator('.state').innerText(), 'Held by the exporter');
+  await shown('Sale 2').getByText('From the exporter to the exporter').waitFor();
+  await send('BillOfLading', 'transferFrom', [exporter, bank, 2n]);
+  await shown('Bill 2').getByText('Held by the bank').waitFor();
+}
+
+/** Another site can link to the page with any fragment, such as one that is itself the address of a false answer. */
+async function checkALinkCannotChooseTheAnswer() {
+  const view = { events: [], isInDeal: false, problem: 'forged' };
+  await page.goto(`/#data:;base64,${btoa(JSON.stringify(view))}#`);
+  await page.waitForSelector('body[data-shows="carrier"]');
+  assert.match((await page.request.get('/')).headers()['content-security-policy'], /default-src 'self'/);
+}
+
+// Another program has the first node's usual port, and must not be sent a token.
+const stranger = createServer(() => assert.fail('a request went to the program that has the usual port'));
+await once(stranger.listen(8545 + Number(process.env.ALTHING_PORT_OFFSET), '127.0.0.1').unref(), 'listening');
 const browser = await launch();
 try {
   const started = Date.now();
@@ -252,6 +286,8 @@ try {
   await stopBackend('SIGINT');
   await startBackend('./demo.sh');
   process.loadEnvFile(join(data, 'secrets.env'));
+  const { nodes } = JSON.parse((await althing('status', '-o', 'json')).stdout);
+  for (const { agency, rpc } of nodes) process.env[`${agency.toUpperCase()}_URL`] = rpc;
   // SIGKILL leaves the nodes running, so from here on the backend can be restarted alone.
   await crashBackend();
 
@@ -261,6 +297,9 @@ try {
   await checkEachEventWasHandledOnce();
   await checkThePriceIsPrivate();
   for (const company of ['carrier', 'bank']) await examine(company);
+  await checkNoCompanyManagesAContract();
+  await checkThePartiesAreNotAssumed();
+  await checkALinkCannotChooseTheAnswer();
   assert.deepEqual(watched.faults, []);
 } catch (error) {
   console.error(`The page shows:\n${await page?.innerText('body', { timeout: 2000 }).catch(() => '')}`);

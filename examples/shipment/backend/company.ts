@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, decodeEventLog, encodeFunctionData, type Log, stringify, toHex } from 'viem';
 import { listener } from './events.ts';
-import { accountOf, artifact, type Company, connect, type Contract, CONTRACTS, explain } from './ledger.ts';
+import { accountOf, artifact, COMPANIES, type Company, connect, type Contract, CONTRACTS, explain } from './ledger.ts';
 import { type Group, GROUP_OF, GROUPS, setting, tokenOf } from './ledger.ts';
 import { outbox } from './outbox.ts';
 
@@ -13,6 +13,7 @@ type Call = [contract: Contract, functionName: string, args: unknown[]];
 
 const addresses: Record<Contract, Address> = JSON.parse(readFileSync(`${setting('DATA')}/contracts.json`, 'utf8'));
 const abiAt = Object.fromEntries(CONTRACTS.map((it) => [addresses[it], artifact(it).abi]));
+const companies = Object.fromEntries(COMPANIES.map((it) => [accountOf(it).address, it]));
 const exporter = accountOf('exporter').address;
 const importer = accountOf('importer').address;
 
@@ -71,6 +72,7 @@ export function start(company: Company) {
     const newest = db.prepare('SELECT * FROM events ORDER BY rowid DESC LIMIT 2000').all();
     return {
       ...(await balance.then((euros) => ({ balance: euros }), (error) => ({ problem: explain(error) }))),
+      companies,
       isInDeal: Boolean(tokenOf(company, GROUP_OF.Payment)),
       events: newest.reverse().map((it) => ({ ...it, args: JSON.parse(`${it.args}`) })),
       lastCall: db.prepare('SELECT outcome FROM outbox ORDER BY rowid DESC').get(),

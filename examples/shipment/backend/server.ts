@@ -8,6 +8,8 @@ import { start } from './company.ts';
 import { COMPANIES, explain } from './ledger.ts';
 
 const FILES: Record<string, string> = { 'index.html': 'text/html', 'page.js': 'text/javascript', 'style.css': 'text/css' };
+// The page runs only its own script, and no other site may put it into a frame.
+const HEADERS = { 'Content-Security-Policy': "default-src 'self'; frame-ancestors 'none'", 'X-Content-Type-Options': 'nosniff' };
 const backends = new Map<string, ReturnType<typeof start>>(COMPANIES.map((it) => [it, start(it)]));
 
 async function route(request: IncomingMessage): Promise<[status: number, type: string, body: string]> {
@@ -29,7 +31,7 @@ async function route(request: IncomingMessage): Promise<[status: number, type: s
 
 const server = createServer(async (request, response) => {
   const [status, type, body] = await route(request).catch((error) => [500, 'text/plain', explain(error)] as const);
-  response.writeHead(status, { 'Content-Type': type }).end(body);
+  response.writeHead(status, { ...HEADERS, 'Content-Type': type }).end(body);
 });
 server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`Open http://127.0.0.1:${(server.address() as AddressInfo).port} in a browser.`);

@@ -1,32 +1,27 @@
 // Shows what one company's backend knows, and sends it the forms. The address names the company, as in #carrier.
-const company = () => location.hash.slice(1) || 'carrier';
+const COMPANIES = [...document.querySelectorAll('nav a')].map((link) => link.hash.slice(1));
+// Any site can link to this page, so the address may only choose among the companies.
+const company = () => COMPANIES.find((it) => location.hash === `#${it}`) ?? COMPANIES[0];
 const euros = (amount) => `€${BigInt(amount).toLocaleString('en')}`;
 // Other companies write what the ledger contains, so all its text is escaped.
-const escaped = (text) => text.replace(/[&<>"']/g, (it) => `&#${it.charCodeAt(0)};`);
+const escaped = (text) => String(text).replace(/[&<>"']/g, (it) => `&#${it.charCodeAt(0)};`);
 const button = (action, label) => `<button name="action" value="${action}">${label}</button>`;
 
-const STATES = {
-  Issued: 'Held by the exporter',
-  Locked: 'Locked until it is paid for',
-  Delivered: 'Held by the importer',
-  Returned: 'Back with the exporter',
-  Offered: 'Offered to the importer',
-  Accepted: 'Accepted, money reserved',
-  Paid: 'Paid to the exporter',
-  Cancelled: 'Cancelled',
-};
+// The contracts serve any account, so the parties are read from the events and never assumed.
+const party = (view, account) => (view.companies[account] ? `the ${view.companies[account]}` : escaped(account));
 
-function card(title, events, body) {
-  const state = events.at(-1).name;
+function card(title, state, events, body) {
   const steps = events.map((it) => `<li>${it.name} <small>block ${it.block}</small></li>`).join('');
-  return `<article><span class="state ${state}">${STATES[state]}</span><h3>${title}</h3>${body}<ol>${steps}</ol></article>`;
+  return `<article><span class="state ${events.at(-1).name}">${state}</span><h3>${title}</h3>${body}<ol>${steps}</ol></article>`;
 }
 
-function billCard(events) {
+function billCard(view, events) {
   const { bill, goods, documentHash } = events[0].args;
   const last = events.at(-1);
+  // A holder can also transfer a bill without a sale.
+  const holder = view.events.findLast((it) => it.name === 'Transfer' && it.args.tokenId === bill).args.to;
   let body = `<p class="subject">${escaped(goods)}</p><p><small>Hash of the document</small><code>${documentHash}</code></p>`;
-  if (company() === 'exporter' && ['Issued', 'Returned'].includes(last.name)) {
+  if (company() === 'exporter' && view.companies[holder] === 'exporter') {
     body += `<form><input type="hidden" name="bill" value="${bill}">
       <label>Price in euros <input name="price" type="number" min="1" value="84500" required></label>
       ${button('offer', 'Offer in private')}</form>`;
@@ -34,32 +29,37 @@ function billCard(events) {
   if (last.name === 'Delivered') {
     body += `<p><a href="${company()}/proofs/${last.hash}" download="bill-${bill}.proof">Download the proof for customs</a></p>`;
   }
-  return card(`Bill ${bill}`, events, body);
+  const state = last.name === 'Locked' ? 'Locked until it is paid for' : `Held by ${party(view, holder)}`;
+  return card(`Bill ${bill}`, state, events, body);
 }
 
-function saleCard(events) {
+function saleCard(view, events) {
   const { name, args: { sale, terms } } = events.at(-1);
-  let body = `<p class="subject">${euros(terms.price)} for bill ${terms.bill}</p>`;
-  if (company() !== 'bank' && ['Offered', 'Accepted'].includes(name)) {
-    const accept = company() === 'importer' && name === 'Offered' ? button('accept', 'Accept and pay') : '';
+  const [seller, buyer] = [party(view, terms.seller), party(view, terms.buyer)];
+  const isOwn = (account) => view.companies[account] === company();
+  let body = `<p class="subject">${euros(terms.price)} for bill ${terms.bill}</p><p><small>From ${seller} to ${buyer}</small></p>`;
+  if ((isOwn(terms.seller) || isOwn(terms.buyer)) && ['Offered', 'Accepted'].includes(name)) {
+    const accept = isOwn(terms.buyer) && name === 'Offered' ? button('accept', 'Accept and pay') : '';
     body += `<form><input type="hidden" name="sale" value="${sale}">${accept}${button('cancel', 'Cancel')}</form>`;
   }
-  return card(`Sale ${sale}`, events, body);
+  const states = { Offered: `Offered to ${buyer}`, Accepted: 'Accepted, money reserved', Paid: `Paid to ${seller}` };
+  return card(`Sale ${sale}`, states[name] ?? name, events, body);
 }
 
 /** Returns a card for each bill or sale, newest first. */
-function cards(events, key, toCard) {
-  const histories = Map.groupBy(events.filter((it) => key in it.args), (it) => it.args[key]);
+function cards(view, key, toCard) {
+  const histories = Map.groupBy(view.events.filter((it) => key in it.args), (it) => it.args[key]);
   // The backend sends only the newest events, so an old history may lack its beginning.
   const complete = [...histories.values()].filter(([first]) => ['Issued', 'Offered'].includes(first.name));
-  return complete.reverse().map(toCard).join('') || `<p>There is no ${key} yet.</p>`;
+  return complete.reverse().map((events) => toCard(view, events)).join('') || `<p>There is no ${key} yet.</p>`;
 }
 
-function dealPanel({ events, balance, problem, isInDeal }) {
+function dealPanel(view) {
+  const { balance, problem, isInDeal } = view;
   const answer = problem && `<code>${escaped(problem)}</code>`;
   if (!isInDeal) return `<article class="refusal"><h3>The ${company()} cannot read this ledger</h3><p>Its node answers:</p>${answer}</article>`;
   const summary = problem ? `The node is not available: ${answer}` : `Your balance is <b>${euros(balance)}</b>`;
-  return `<article>${summary}</article>${cards(events, 'sale', saleCard)}`;
+  return `<article>${summary}</article>${cards(view, 'sale', saleCard)}`;
 }
 
 /** Replaces an element's content only if it has changed, so that a refresh does not disturb typing. */
@@ -77,7 +77,7 @@ async function refresh() {
   if (!view) return show('notice', 'The backend does not answer.');
   const { outcome } = view.lastCall ?? { outcome: 'success' };
   show('notice', outcome === 'success' ? '' : escaped(outcome ?? 'Sending…'));
-  show('trade', cards(view.events, 'bill', billCard));
+  show('trade', cards(view, 'bill', billCard));
   show('deal', dealPanel(view));
   document.body.dataset.shows = asked;
 }
