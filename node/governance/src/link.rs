@@ -16,6 +16,8 @@ const PREFIX: &str = "v1.";
 pub const TRUST_DAYS_MAX: u32 = 365;
 /// The highest generation of a link.
 const GENERATION_MAX: u32 = 1_000_000;
+/// The most that one vote raises a link's generation by. A link that has used up its generations can never be repaired.
+const GENERATION_STEP_MAX: u32 = 100;
 
 /// What a group publishes about itself so that another can link to it: its identity, and a checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, RlpEncodable, RlpDecodable)]
@@ -107,6 +109,10 @@ pub enum LinkError {
     Peer,
     #[error("a link is trusted for at most {TRUST_DAYS_MAX} days, and its generation is from 1 to {GENERATION_MAX}")]
     Range,
+    #[error("one vote raises the generation of a link by at most {GENERATION_STEP_MAX}")]
+    GenerationStep,
+    #[error("a vote that closes a link must keep its offer and its generation; use `link close`")]
+    Close,
     #[error("a group with Raft can have no links, because one of its sealers could forge any message")]
     Raft,
     #[error("a group cannot link to itself")]
@@ -135,6 +141,11 @@ impl LinkSetting {
             Err(LinkError::Range)
         } else if self.peer.genesis == genesis {
             Err(LinkError::Itself)
+        } else if !self.is_open() && old.is_some_and(|old| (old.peer, old.generation) != (self.peer, self.generation)) {
+            // Voters are shown no offer for a link that is to be closed.
+            Err(LinkError::Close)
+        } else if self.generation > old.map_or(0, |old| old.generation) + GENERATION_STEP_MAX {
+            Err(LinkError::GenerationStep)
         } else if old.is_some_and(is_replay) {
             Err(LinkError::Generation)
         } else if old.is_some_and(|old| {

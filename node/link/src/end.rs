@@ -26,6 +26,7 @@ pub trait Store {
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 #[rlp(trailing)]
 pub struct End {
+    /// The setting of the last vote, but with the offer from which `view` was followed.
     pub setting: LinkSetting,
     /// This group's own EVM chain id.
     pub chain_id: u64,
@@ -94,8 +95,8 @@ impl End {
     /// Applies a `setting` that a vote has passed, in the group with this `chain_id` and `genesis`. The link is no longer frozen
     /// or expired, and keeps its messages unless the generation has changed.
     ///
-    /// It does not take a checkpoint that it has had before, nor an overtaken one while it works. It would otherwise trust
-    /// former sealers again.
+    /// It does not take the checkpoint from which it has followed its present sealers, nor an overtaken one while it works.
+    /// It would otherwise trust former sealers again. An offer that it has not taken counts as new after the link was closed.
     pub fn open<S: Store>(
         store: &mut S,
         setting: LinkSetting,
@@ -124,17 +125,21 @@ impl End {
         let Some(old) = Self::load(store, setting.peer.chain_id)? else {
             return new.save(store);
         };
-        let (voted, peer) = (old.setting.peer, setting.peer);
+        let (taken, peer) = (old.setting.peer, setting.peer);
         let is_working = old.require_working(now_ms).is_ok();
         let is_overtaken =
-            (voted.genesis, voted.recovery) == (peer.genesis, peer.recovery) && old.view.height > peer.height;
-        let keeps_view = voted.has_same_checkpoint(&peer) || (is_working && is_overtaken);
-        let view = if keeps_view { old.view } else { new.view };
+            (taken.genesis, taken.recovery) == (peer.genesis, peer.recovery) && old.view.height > peer.height;
+        let keeps_view = !setting.is_open() || taken.has_same_checkpoint(&peer) || (is_working && is_overtaken);
+        let (peer, view) = if keeps_view {
+            (taken, old.view)
+        } else {
+            (peer, new.view)
+        };
         let is_undisturbed = keeps_view && is_working;
         let announced_ms = if is_undisturbed { old.announced_ms } else { now_ms };
         let messages = if old.outbound() == new.outbound() { old } else { new };
         let end = Self {
-            setting,
+            setting: LinkSetting { peer, ..setting },
             view,
             announced_ms,
             frozen: None,

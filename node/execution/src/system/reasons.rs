@@ -81,7 +81,9 @@ pub(super) fn of_proposal(error: &ProposalError) -> String {
 
 const fn of_link(error: LinkError) -> &'static str {
     match error {
-        LinkError::Peer | LinkError::Range | LinkError::Itself => "InvalidLink",
+        LinkError::Peer | LinkError::Range | LinkError::GenerationStep | LinkError::Close | LinkError::Itself => {
+            "InvalidLink"
+        }
         LinkError::Raft => "LinkNeedsPbft",
         LinkError::Generation => "OldGeneration",
         LinkError::OldOffer => "OldOffer",

@@ -338,10 +338,61 @@ fn offer_that_is_overtaken_during_its_vote_counts_only_for_a_closed_link() {
     assert_eq!(scene.vote(stale), "");
     assert_eq!(scene.end().view, newest);
 
-    // That is how a committee evicts sealers that a former quorum has named.
-    assert_eq!(scene.vote(LinkSetting { trust_days: 0, ..stale }), "");
-    assert_eq!(scene.vote(first), "");
-    assert_eq!(scene.end().view.sealers, first.peer.sealers);
+    // A closed link also goes back to an older offer.
+    for (open, next) in [(stale, stale), (stale, first)] {
+        assert_eq!(scene.vote(LinkSetting { trust_days: 0, ..open }), "");
+        assert_eq!(scene.vote(next), "");
+        assert_eq!(scene.end().view.sealers, next.peer.sealers);
+    }
+}
+
+/// The committee tries the peer's true offer first, and only then closes the link to get rid of the sealers that it has followed.
+#[test]
+fn offer_that_a_working_link_has_ignored_is_taken_after_a_close() {
+    let mut scene = Scene::new();
+    let former = scene.peer.clone();
+    scene.change_sealers();
+    let honest = scene.setting();
+    scene.peer = former;
+    let old = scene.sealers();
+    scene.peer = scene.peer.clone().add(50).change_to(9..13);
+    let follow = Gateway::followCall::new((scene.peer_id, old, Scene::block_proof(&scene.peer), scene.sealers()));
+    scene.call(&follow).unwrap();
+
+    assert_eq!(scene.vote(honest), "");
+    assert_ne!(scene.end().view.sealers, honest.peer.sealers);
+    assert_eq!(
+        scene.vote(LinkSetting {
+            trust_days: 0,
+            ..honest
+        }),
+        ""
+    );
+    assert_eq!(scene.vote(honest), "");
+    assert_eq!(scene.end().view.sealers, honest.peer.sealers);
+}
+
+#[test]
+fn close_changes_nothing_else_and_no_vote_uses_up_the_generations() {
+    let mut scene = Scene::new();
+    let first = scene.setting();
+    scene.change_sealers();
+    let other_offer = scene.setting().peer;
+    for (peer, trust_days, generation) in [(other_offer, 0, 1), (first.peer, 0, 2), (first.peer, 14, 102)] {
+        let setting = LinkSetting {
+            peer,
+            trust_days,
+            generation,
+        };
+        assert!(scene.vote(setting).contains("InvalidLink"), "{setting:?}");
+    }
+    assert_eq!(
+        scene.vote(LinkSetting {
+            generation: 101,
+            ..first
+        }),
+        ""
+    );
 }
 
 #[test]
