@@ -68,6 +68,16 @@ pub(crate) fn describe_change(cx: &Context, change: &ToleranceChange) -> Sentenc
             ),
         ));
     }
+    for (powers, holders) in by_powers(&change.meanwhile) {
+        let who = subject(cx, &holders);
+        let what = actions(cx, powers);
+        let text = t!(
+            cx,
+            "While the sealers change one at a time, {who} can {what} on its own.",
+            "在逐个变更共识节点期间，{who} 可以独自{what}。"
+        );
+        sentences.push((Tone::Warning, text));
+    }
     for name in &change.paused_bridges {
         sentences.push((
             Tone::Bad,

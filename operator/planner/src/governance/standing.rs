@@ -1,13 +1,13 @@
 //! Finds the agencies that are only partly in a group. That happens when nodes, seats and permissions are changed by
 //! separate votes, of which some have not passed.
 
-use althing_governance::{ChangeRequest, Governance, Role, Subject};
+use althing_governance::{ChangeRequest, Governance, Proposal, Role, Subject};
 use althing_types::permissions::Permission;
 use althing_types::{Address, NodeId};
 
 use super::Directory;
 use super::names::account_of;
-use super::replacement::{is_unconfirmed, waiting_account};
+use super::replacement::{acting_account, is_unconfirmed, waiting_account};
 use crate::name::AgencyName;
 
 /// An agency that is half in and half out of a group.
@@ -76,6 +76,34 @@ pub fn partial_members(
         })
     });
     partial.collect()
+}
+
+/// Returns an agency to which `proposal` gives a role or a permission although its account stays frozen, as after an expulsion.
+pub(super) fn frozen_beneficiary<'a>(
+    state: &Governance,
+    proposal: &Proposal,
+    directory: Directory<'a>,
+) -> Option<&'a AgencyName> {
+    let after = state.after(proposal.requests());
+    directory.names.accounts.keys().find(|agency| {
+        let account = acting_account(&after, directory, agency);
+        let Some(account) = account.filter(|it| after.frozen().contains(it)) else {
+            return false;
+        };
+        // The agency may act with a new key, which nobody here has confirmed yet.
+        if is_unconfirmed(state, directory, agency) {
+            return false;
+        }
+        proposal.requests().any(|request| match request {
+            ChangeRequest::Role(node, role) => {
+                *role > state.role(node) && directory.owners.of_node(node) == Some(agency.as_str())
+            }
+            ChangeRequest::Permission(permission, _) => {
+                is_listed(&after, *permission, &account) && !is_listed(state, *permission, &account)
+            }
+            _ => false,
+        })
+    })
 }
 
 fn is_listed(state: &Governance, permission: Permission, account: &Address) -> bool {

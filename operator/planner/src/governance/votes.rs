@@ -15,6 +15,7 @@ use althing_types::{Address, NodeId};
 
 use super::adopt::{competes, missed_decision};
 use super::declared::{Declared, Progress, declared};
+use super::standing::frozen_beneficiary;
 use super::wording::status_text;
 use super::{
     AgencyRequest, Call, ChainView, Change, Directory, Entry, GovernanceTransaction, Names, Stage, Votable,
@@ -357,6 +358,12 @@ impl<'a> Comparison<'a> {
         }
         if let Err(refusal) = self.state().check_proposal(proposal) {
             return Some(self.names().refusal(proposal, &refusal));
+        }
+        // An entry from before an expulsion would otherwise get its votes again, in a committee that needs fewer of them.
+        if let Some(agency) = frozen_beneficiary(self.state(), proposal, self.context.directory) {
+            return Some(format!(
+                "it gives a right to {agency}, whose account is frozen, as after an expulsion; delete it from spec.agreed, or admit {agency} again"
+            ));
         }
         let title = check_title(proposal, self.state(), self.context.directory);
         let misdescribed = title.err().map(|error| error.to_string());

@@ -193,6 +193,51 @@ pub fn bridge_hazards(tolerance: &AgencyTolerance) -> Vec<AgencyPowers> {
     found
 }
 
+/// Returns the powers that `one` or `other` lists.
+fn union(one: &[AgencyPowers], other: &[AgencyPowers]) -> Vec<AgencyPowers> {
+    let mut all = one.to_vec();
+    for entry in difference(other, one) {
+        match all.iter_mut().find(|it| it.agency == entry.agency) {
+            Some(known) => {
+                known.powers.extend(entry.powers);
+                known.powers.sort();
+            }
+            None => all.push(entry),
+        }
+    }
+    all
+}
+
+/// Returns the powers over the sealers that agencies can have on the way to `requests`, because sealers change one at a time.
+///
+/// New sealers go first, so an agency is strongest when only its own are added, or when only its own are still to be removed.
+fn powers_on_the_way(state: &Governance, owners: &Owners, requests: &[ChangeRequest]) -> Vec<AgencyPowers> {
+    let roles = requests.iter().filter_map(|request| match request {
+        ChangeRequest::Role(node, role) => Some((*node, *role)),
+        _ => None,
+    });
+    // A later change of a node replaces the earlier one.
+    let roles: BTreeMap<_, _> = roles.collect();
+    let concerned: BTreeSet<_> = roles.keys().map(|node| owners.of_node(node)).collect();
+    let mut powers = vec![];
+    for agency in concerned {
+        for are_others_done in [false, true] {
+            let done = roles.iter().filter(|(node, role)| {
+                if owners.of_node(node) == agency {
+                    **role == Role::Sealer
+                } else {
+                    are_others_done
+                }
+            });
+            let done: Vec<_> = done.map(|(node, role)| ChangeRequest::Role(*node, *role)).collect();
+            let mut found = Shares::after(state, owners, &done).tolerance().alone;
+            found.retain(|it| it.agency.as_deref() == agency);
+            powers = union(&powers, &found);
+        }
+    }
+    powers
+}
+
 /// Returns the powers in `all` that `except` does not list for the same agency.
 fn difference(all: &[AgencyPowers], except: &[AgencyPowers]) -> Vec<AgencyPowers> {
     let listed = except
@@ -213,6 +258,9 @@ fn difference(all: &[AgencyPowers], except: &[AgencyPowers]) -> Vec<AgencyPowers
 pub struct ToleranceChange {
     pub now: AgencyTolerance,
     pub then: AgencyTolerance,
+    /// The powers that agencies have neither before nor afterwards, but between the steps in which the sealers change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub meanwhile: Vec<AgencyPowers>,
     /// The names of the Bridges that pause because of the change.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub paused_bridges: Vec<String>,
@@ -221,21 +269,41 @@ pub struct ToleranceChange {
 impl ToleranceChange {
     /// Returns the change that `requests` cause together, or `None` if they leave the sealers, the seats and the
     /// threshold as they are. Role changes that have passed and are being applied count as done, because they come first.
+    /// Those that were set aside may or may not be resumed, so the powers of both outcomes count.
     /// `bridges` names the deployed Bridges that use the group.
     pub fn of(chain: &ChainView, owners: &Owners, requests: &[ChangeRequest], bridges: &[String]) -> Option<Self> {
         let state = &chain.governance;
-        let passed = state.pending(chain.now).into_iter().filter(|it| !it.is_deferred);
-        let passed: Vec<_> = passed.map(|it| ChangeRequest::Role(it.node, it.to)).collect();
-        let now = Shares::after(state, owners, &passed);
-        let then = Shares::after(state, owners, &[&passed, requests].concat());
-        if now == then {
+        let passed = |with_deferred: bool| {
+            let pending = state.pending(chain.now).into_iter();
+            let counted = pending.filter(|it| with_deferred || !it.is_deferred);
+            Vec::from_iter(counted.map(|it| ChangeRequest::Role(it.node, it.to)))
+        };
+        let (certain, possible) = (passed(false), passed(true));
+        let outcomes = |requests: &[ChangeRequest]| {
+            [&certain, &possible].map(|passed| Shares::after(state, owners, &[passed, requests].concat()))
+        };
+        let (before, after) = (outcomes(&[]), outcomes(requests));
+        let is_unchanged = before == after;
+        let [now, then] = [before, after].map(|[certain, possible]| {
+            let mut worst = certain.tolerance();
+            worst.alone = union(&worst.alone, &possible.tolerance().alone);
+            worst
+        });
+        let known = [&now.alone, &then.alone, &powers_on_the_way(state, owners, &possible)]
+            .map(Vec::as_slice)
+            .concat();
+        let meanwhile = difference(
+            &powers_on_the_way(state, owners, &[&possible, requests].concat()),
+            &known,
+        );
+        if is_unchanged && meanwhile.is_empty() {
             return None;
         }
-        let [now, then] = [now, then].map(|shares| shares.tolerance());
         let pauses = bridge_hazards(&now).is_empty() && !bridge_hazards(&then).is_empty();
         Some(Self {
             now,
             then,
+            meanwhile,
             paused_bridges: if pauses { bridges.to_vec() } else { vec![] },
         })
     }
@@ -250,6 +318,7 @@ impl ToleranceChange {
         Self {
             now,
             then: shares.tolerance(),
+            meanwhile: vec![],
             paused_bridges: vec![],
         }
     }
@@ -273,6 +342,8 @@ impl ToleranceChange {
 impl std::fmt::Display for ToleranceChange {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut clauses = text::clauses(&self.gained(), "will be able to");
+        let meanwhile = text::clauses(&self.meanwhile, "can").into_iter();
+        clauses.extend(meanwhile.map(|clause| format!("while the sealers change one at a time, {clause}")));
         clauses.extend(text::clauses(&self.lost(), "will no longer be able to"));
         clauses.extend(text::clauses(&self.kept(), "can still"));
         if self.then.alone.is_empty() {

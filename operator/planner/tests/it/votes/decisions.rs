@@ -7,7 +7,7 @@ use althing_governance::{
     AccessRule, BlockTime, ChangeRequest, Governance, GovernanceOutcome, LeaseRequest, Proof, Proposal, Role,
 };
 use althing_planner::governance::adopt::{lags_behind, with_passed, with_proposal, without_proposal};
-use althing_planner::governance::tolerance::Owners;
+use althing_planner::governance::tolerance::{Owners, ToleranceChange};
 use althing_planner::governance::{
     AgencyRequest, AgencyRole, Call, ChainView, Decision, Directory, Entry, Names, Stage, TitleError, VotePlan, Voter,
     VotingContext, check_title, entries, partial_members, plan_votes, votable,
@@ -128,9 +128,13 @@ impl Consortium {
 
     /// Has every member attest that it is running.
     fn attest(&mut self) {
+        self.attest_by(self.chain.members().keys().copied().collect());
+    }
+
+    fn attest_by(&mut self, nodes: Vec<NodeId>) {
         let attested = self.now;
         self.next_block();
-        for node in self.chain.members().clone().into_keys() {
+        for node in nodes {
             let proof = Proof {
                 node,
                 height: attested.height,
@@ -173,12 +177,33 @@ impl Consortium {
             directory: self.directory(),
             live: &self.live,
         };
-        let view = ChainView {
+        plan_votes(&context, &self.view())
+    }
+
+    fn view(&self) -> ChainView {
+        ChainView {
             now: self.now,
             hash: B256::ZERO,
             governance: self.chain.clone(),
+        }
+    }
+
+    /// Lets the manifests name a second node of `d`, and returns its nodeID.
+    fn second_node_of_d(&mut self) -> NodeId {
+        let id = NodeId::new([1; 64]);
+        self.nodes.insert(NodeName::new("d-1").unwrap(), id);
+        let owner = |name: &NodeName| {
+            ["a", "b", "c", "d", NEWCOMER]
+                .into_iter()
+                .find(|it| name.as_str().starts_with(it))
         };
-        plan_votes(&context, &view)
+        self.owners = Owners::new(&self.nodes, &self.accounts, owner);
+        id
+    }
+
+    /// Returns what voters are told about the powers of single agencies.
+    fn powers(&self, requests: &[ChangeRequest]) -> String {
+        ToleranceChange::of(&self.view(), &self.owners, requests, &[]).map_or_default(|it| it.to_string())
     }
 
     fn partial(&self) -> Vec<String> {
@@ -235,6 +260,68 @@ fn expulsion_leaves_nothing_and_the_agency_can_return() {
             .any(|it| *it == ChangeRequest::Frozen(account("d"), false))
     );
     consortium.chain.check_proposal(&proposal).unwrap();
+}
+
+#[test]
+fn entries_from_before_an_expulsion_get_no_vote_after_it() {
+    let deployers = Grantees::new(vec![Grantee::Administrator(account("d"))]).unwrap();
+    let mut consortium = Consortium::new();
+    let second = consortium.second_node_of_d();
+    let manifests = [
+        ChangeRequest::Role(second, Role::Sealer),
+        ChangeRequest::Permission(Permission::Deploy, deployers),
+    ]
+    .map(|request| consortium.adopted(&Agreed::default(), &consortium.list("", [request])));
+    assert!(manifests.iter().all(|it| calls(&consortium.plan(it)).len() == 1));
+
+    consortium.pass(&consortium.proposal("expel d"));
+    consortium.attest();
+    for agreed in &manifests {
+        let plan = consortium.plan(agreed);
+        assert_eq!((calls(&plan), stages(&plan)), (vec![], [Stage::Refused].into()));
+    }
+}
+
+#[test]
+fn voters_are_told_of_a_power_that_lasts_only_while_a_sealer_is_replaced() {
+    let mut consortium = Consortium::new();
+    let second = consortium.second_node_of_d();
+    let swap = [
+        ChangeRequest::Role(second, Role::Sealer),
+        ChangeRequest::Role(node("d"), Role::Free),
+    ];
+    let told = consortium.powers(&swap);
+    assert!(
+        told.starts_with(
+            "while the sealers change one at a time, d alone can stop the group and fork the ledger; afterwards no"
+        ),
+        "{told}"
+    );
+    let told = consortium.powers(&[ChangeRequest::Role(node(NEWCOMER), Role::Sealer)]);
+    assert!(told.starts_with("afterwards no agency"), "{told}");
+}
+
+#[test]
+fn promotion_that_was_set_aside_counts_towards_the_powers_of_its_agency() {
+    let mut consortium = Consortium::new();
+    let second = consortium.second_node_of_d();
+    let swap = [
+        ChangeRequest::Role(second, Role::Sealer),
+        ChangeRequest::Role(node("d"), Role::Free),
+    ];
+    consortium.pass(&consortium.list("", swap));
+    consortium.now.unix_ms += althing_governance::WAIT_MS_MAX;
+    // The new node stays down.
+    consortium.attest_by(FOUNDERS.map(node).into());
+    consortium.attest_by(FOUNDERS.map(node).into());
+    assert!(matches!(consortium.chain.pending(consortium.now)[..], [only] if only.is_deferred));
+    assert_eq!(consortium.chain.role(&node("d")), Role::Free);
+
+    let told = consortium.powers(&[ChangeRequest::Role(node("d"), Role::Sealer)]);
+    assert!(
+        told.starts_with("d alone will be able to stop the group and fork the ledger"),
+        "{told}"
+    );
 }
 
 #[test]
