@@ -115,14 +115,17 @@ fn check(status: &NamespaceStatus, group: &GroupState) -> anyhow::Result<()> {
     if !group.lacks_quorum() && !group.stalled {
         let review = Review::of(status, group);
         let review = review.with_context(|| format!("its committee cannot be read; `{program} doctor` says why"))?;
-        let can_leave = status.index.own.iter().any(|agency| {
+        let leaving = status.index.own.iter().filter_map(|agency| {
             let decision = Decision::Leave(agency.clone());
             let proposal = decision.proposal(review.state(), status.directory(), &BTreeSet::new());
-            proposal.is_ok_and(|it| review.proposal(it).refusal.is_none())
+            Some(review.proposal(proposal.ok()?)).filter(|it| it.refusal.is_none())
         });
+        let leaving: Vec<_> = leaving.collect();
+        // A partner that never votes must not keep a company in a group for ever.
+        let has_asked = leaving.iter().any(|it| !it.may_withdraw.is_empty());
         ensure!(
-            !can_leave,
-            "it makes blocks, so its members can vote you out; run `leave --group {}` without --abandon",
+            leaving.is_empty() || has_asked,
+            "it makes blocks, so its members can vote you out; run `leave --group {}` without --abandon, and repeat this command only if they do not vote",
             group.label()
         );
         let mut all_live = BTreeMap::new();
@@ -131,7 +134,7 @@ fn check(status: &NamespaceStatus, group: &GroupState) -> anyhow::Result<()> {
             let owner = owner.map_or_else(|| status.node_label(id), ToString::to_string);
             *all_live.entry(owner).or_insert(true) &= group.live.contains(id);
         }
-        if let Some((partner, _)) = all_live.iter().find(|(_, is_live)| **is_live) {
+        if let Some((partner, _)) = all_live.iter().find(|(_, is_live)| **is_live && !has_asked) {
             bail!(
                 "it makes blocks, and {partner}, whose sealers all run, depends on yours; first vote out the sealers that are down, \
                  and then run `leave` without --abandon"
@@ -152,7 +155,9 @@ fn check(status: &NamespaceStatus, group: &GroupState) -> anyhow::Result<()> {
 
 /// Returns a sentence, without its full stop, that names the command which abandons `group`.
 pub(super) fn hint(group: impl std::fmt::Display) -> String {
-    format!("If a partner in {group} is gone for good, `leave --group {group} --abandon` ends the group on your nodes")
+    format!(
+        "If a partner in {group} is gone for good or never votes, `leave --group {group} --abandon` ends the group on your nodes"
+    )
 }
 
 /// Returns the [`hint`] for `group` if it may be abandoned now.
@@ -176,12 +181,17 @@ mod tests {
     use althing_planner::name::AgencyName;
 
     use super::*;
-    use crate::testing::proposal::{PARTNER, propose};
+    use crate::status::Observation;
+    use crate::testing::proposal::{OWN, PARTNER, propose};
     use crate::testing::status::{id, node, observation};
 
     /// Returns the status of bank-a, which has two groups. In the first, its node `a` sees the `live` ones among the `sealers`.
     /// A sealer whose name begins with `b` belongs to bank-b, and any other to bank-c.
     fn status(sealers: &[&str], live: &[&str]) -> NamespaceStatus {
+        status_of(&seen(sealers, live))
+    }
+
+    fn seen(sealers: &[&str], live: &[&str]) -> Observation {
         let mut seen = observation(vec![node("a", Some(7), sealers).seeing(live)]);
         let names = sealers.iter().map(|it| (NodeName::new(*it).unwrap(), id(it)));
         seen.index.nodes.extend(names);
@@ -196,7 +206,11 @@ mod tests {
             .values_mut()
             .for_each(|it| it.agency = AgencyName::new("bank-a").ok());
         seen.manifests = Some(manifests.into());
-        let mut status = NamespaceStatus::of(&seen);
+        seen
+    }
+
+    fn status_of(seen: &Observation) -> NamespaceStatus {
+        let mut status = NamespaceStatus::of(seen);
         let mut other = status.groups[0].clone();
         other.id = GroupId::try_from(2).unwrap();
         status.groups.push(other);
@@ -222,6 +236,23 @@ mod tests {
         assert!(refusal(&status).contains("can vote you out"), "{}", refusal(&status));
         assert_eq!(restart_advice(&status, &NodeName::new("a").unwrap()), "");
         status.groups[0].stalled = true;
+        check(&status, &status.groups[0]).unwrap();
+    }
+
+    #[test]
+    fn group_whose_partner_does_not_vote_on_a_request_to_leave_may_be_abandoned() {
+        let mut seen = seen(&["a", "b"], &["a", "b"]);
+        let before = status_of(&seen);
+        let chain = seen.chains.values_mut().next().unwrap();
+        let leave = Decision::Leave(AgencyName::new("bank-a").unwrap());
+        let proposal = leave
+            .proposal(&chain.governance, before.directory(), &BTreeSet::new())
+            .unwrap();
+        chain
+            .governance
+            .vote(chain.now, OWN, &proposal, chain.now.height)
+            .unwrap();
+        let status = status_of(&seen);
         check(&status, &status.groups[0]).unwrap();
     }
 
