@@ -212,6 +212,25 @@ fn sequence_numbers_of_a_thief_do_not_block_the_new_key() {
 }
 
 #[test]
+fn node_that_only_the_replaced_key_has_announced_is_not_taken_for_a_new_manifest() {
+    let (mut a, mut b) = acquainted();
+    b.put("Node", "b-1", json!({"agency": "b"}));
+    exchange(&mut a, &mut b);
+    let old = b.key_of("b");
+    let (new, request) = b.raise(2);
+    a.confirm("b", &[&old, &new], Some(&request));
+    a.put("Node", "b-1", json!({"agency": "b", "external": {}}));
+    assert_eq!(a.status("Node/b-1").details.node_id, None);
+    assert_eq!(a.status("Node/b-0").details.address.unwrap(), "first:1");
+
+    gossip(&mut a, &mut b);
+    assert_eq!(
+        a.status("Node/b-1").details.node_id,
+        b.status("Node/b-1").details.node_id
+    );
+}
+
+#[test]
 fn reverting_the_manifests_does_not_bring_the_old_key_back() {
     let (mut a, mut b) = acquainted();
     let documents = [a.documents.clone(), b.documents.clone()];

@@ -11,7 +11,7 @@ use crate::exchange::bundle_gossip::{GROUPS_MAX, GroupContents, Record, SignedBu
 use crate::exchange::check::{external_id, fits_agency_schema, fits_node_schema, pinned_key};
 use crate::exchange::claims::effective_account;
 use crate::exchange::confirmed_keys::ConfirmedKeys;
-use crate::health::status::ObjectRef;
+use crate::health::status::{ObjectRef, StatusDetails};
 use crate::kinds::agency::ca_keys;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
@@ -117,10 +117,22 @@ impl Overlay<'_, '_> {
         let listed = public?.nodes;
         let mut nodes = record.nodes;
         nodes.extend(listed);
+        let confirmed = ConfirmedKeys::of(&self.manifests, name.as_str());
+        let is_key_replaced = key.node_id().is_some_and(|key| confirmed.is_replaced(&key));
         for (node, external) in nodes {
-            self.node(name, node, external, has_new_key);
+            // A thief of that key can have stored a node under the name that the agency will give to its next one.
+            let accepted = self.status_of(&node).and_then(|it| it.attestation.as_ref());
+            if !is_key_replaced || accepted == external.attestation.as_ref() {
+                self.node(name, node, external, has_new_key);
+            }
         }
         Some(())
+    }
+
+    fn status_of(&self, node: &NodeName) -> Option<&StatusDetails> {
+        let object = ObjectRef::Node(node.clone());
+        let mut statuses = self.observed.records.statuses.iter();
+        statuses.find(|it| it.object == object).map(|it| &it.details)
     }
 
     /// Adds the entries of a group bundle to an agency's data. For each entry, the higher sequence number wins. The
@@ -162,14 +174,8 @@ impl Overlay<'_, '_> {
         }
         let id = external_id(&stored)?;
         let object = ObjectRef::Node(name.clone());
-        let status = self
-            .observed
-            .records
-            .statuses
-            .iter()
-            .find(|status| status.object == object);
         // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
-        let refusal = match external_id(written).or_else(|| status?.details.node_id) {
+        let refusal = match external_id(written).or_else(|| self.status_of(&name)?.node_id) {
             Some(pinned) if pinned == id => None,
             Some(_) => {
                 Some("it gives this Node a different nodeID than before, and names are never reassigned".to_owned())
@@ -202,16 +208,7 @@ impl Overlay<'_, '_> {
                     .public()?
                     .node_id()
             };
-            let object = ObjectRef::Node(name.clone());
-            let pinned = || {
-                self.observed
-                    .records
-                    .statuses
-                    .iter()
-                    .find(|it| it.object == object)?
-                    .details
-                    .node_id
-            };
+            let pinned = || self.status_of(name)?.node_id;
             external.and_then(external_id).or_else(own).or_else(pinned) == Some(*id)
         };
         let mut nodes = self.manifests.nodes.iter();
