@@ -83,7 +83,7 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
     );
     let known = view.consortium()?.1.spec.revocations.as_ref();
     ensure!(
-        known.map(|it| it.sequence) <= terms.revocations.as_ref().map(|it| it.sequence),
+        members::revoked(known).is_subset(&members::revoked(terms.revocations.as_ref())),
         "the welcome is out of date, because you have a later revocation list; use the newest file of {}",
         welcome.from
     );

@@ -226,9 +226,10 @@ fn check_received(view: &View, list: &Revocations) -> anyhow::Result<()> {
     let mut edited = Consortium::clone(object);
     edited.spec.revocations = Some(list.clone());
     let validated = consortium::validate(name, &edited).map_err(error_of)?;
-    if let Some(newer) = declared_lists(view)?.find(|it| it.sequence > list.sequence) {
+    let entries = revoked(Some(list));
+    if let Some(newer) = declared_lists(view)?.find(|it| !revoked(Some(it)).is_subset(&entries)) {
         anyhow::bail!(
-            "it has list {}, and you have list {} already; ask the registrar for its newest file",
+            "it has list {}, which lacks entries of your list {}; ask the registrar for its newest file",
             list.sequence,
             newer.sequence
         );

@@ -200,7 +200,7 @@ fn list_in_force_stays_when_the_manifest_goes_back() {
     let before = fixture.blacklist("node-0");
     for list in [
         Value::Null,
-        json!({"sequence": 1, "keyHashes": [first, second]}),
+        json!({"sequence": 1, "keyHashes": [first]}),
         json!({"sequence": 2, "keyHashes": [first, second, "03".repeat(32)]}),
         json!({"sequence": 3, "keyHashes": [first]}),
     ] {
@@ -210,6 +210,15 @@ fn list_in_force_stays_when_the_manifest_goes_back() {
         let status = statuses.find(|it| it.object.to_string() == "Consortium/trade").unwrap();
         assert!(status.is(ConditionType::Stalled), "{list}");
     }
+}
+
+#[test]
+fn list_with_the_highest_sequence_blocks_no_later_one() {
+    let [first, second] = ["01", "02"].map(|it| it.repeat(32));
+    let mut fixture = Fixture::new();
+    fixture.revoke(json!({"sequence": (1_i64 << 53) - 1, "keyHashes": [first]}));
+    fixture.revoke(json!({"sequence": 2, "keyHashes": [first, second]}));
+    assert!(fixture.enforces(&second));
 }
 
 #[test]

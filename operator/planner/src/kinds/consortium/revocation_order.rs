@@ -1,12 +1,15 @@
 //! Keeps a Consortium's revocation list from going back. An older list has a valid signature too, and would admit
 //! everyone who was revoked after it.
+//!
+//! The entries decide which list is the later one. A thief of the chain key could otherwise end all revocations by signing
+//! the highest sequence number.
 
 use althing_crds::v1alpha1::AcceptedRevocations;
 
 use super::ValidatedConsortium;
 use crate::kinds::{Outcome, PlanError};
 
-/// Fails if the revocation list is missing, is older than the one in force, lacks one of its entries, or differs from it
+/// Fails if the revocation list is missing, lacks an entry of the one in force, or differs from it
 /// under the same sequence number.
 ///
 /// The list in force, `accepted`, must come from the status. A refusal puts the stored spec in force, which anyone who may write a
@@ -17,7 +20,7 @@ pub fn check(accepted: Option<&AcceptedRevocations>, consortium: &ValidatedConso
     };
     let refuse = |found: String| {
         let accepted = format!(
-            "the list with sequence {}, or one with a higher sequence that keeps all its entries",
+            "the list with sequence {}, or one with another sequence that keeps all its entries",
             before.sequence
         );
         Err(PlanError::field("spec.revocations", found, &accepted))
@@ -25,9 +28,6 @@ pub fn check(accepted: Option<&AcceptedRevocations>, consortium: &ValidatedConso
     let Some(sequence) = consortium.revocation_sequence else {
         return refuse("no list".to_owned());
     };
-    if sequence < before.sequence {
-        return refuse(format!("an older list, with sequence {sequence}"));
-    }
     let entries = consortium.revocations.entries();
     let mut earlier = before.enforced.iter().chain(&before.waiting);
     if let Some(dropped) = earlier.find(|entry| !entries.contains(*entry)) {

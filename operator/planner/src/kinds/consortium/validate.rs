@@ -292,7 +292,7 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
         PlanError::field(
             "spec.revocations.signature",
             found,
-            "the chain key's signature over the list",
+            "a trusted chain key's signature over the list. After a rollover, the registrar repeats `revoke` to sign it with the new key",
         )
     };
     let given = list.signature.as_deref().ok_or_else(|| wrong("nothing"))?;
