@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_crds::v1alpha1::{AccessRecord, Agency, KEY_IN_FILE};
+use althing_planner::backup::target::declared;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, NodeName};
 use althing_planner::plan::Identity;
@@ -268,6 +269,13 @@ fn own_steps(
                 "Put the new public keys of your applications into the sdk_allowlist of Group {group}."
             ));
         }
+    }
+    if declared(applied).is_some() {
+        steps.push(
+            "Start new backups now, with a new secret and a new prefix (docs/guides/break-in.md). The intruder can decrypt the ledger backups, and forge key backups, \
+             under the present secret."
+                .to_owned(),
+        );
     }
     if applied.relayers().any(|(_, it)| it.agency == name.as_str()) {
         steps.push(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{MACHINE_FUNCTIONS, Shell};
+use althing_e2e::{MACHINE_FUNCTIONS, Page, Shell};
 use althing_servers::S3;
 
 use crate::room;
@@ -108,6 +108,51 @@ althing machine start-group group-3
 althing up -f ours
 "#;
     run(&shell_with(&s3), script).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bucket_gives_no_key_of_an_intruder_and_new_backups_begin() {
+    let _room = room::enter().await;
+    let s3 = S3::start("127.0.0.1").unwrap();
+    let shell = shell_with(&s3);
+    let script = r#"
+bucket $ENDPOINT
+origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+echo $origin >old-origin; cp $ALTHING_STATE/default/backup/secret.json stolen.json
+
+# The intruder uploads a copy of the backup that also has the key of a future node.
+s3() { curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user $ACCESS_KEY:$SECRET_KEY -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
+s3 $ENDPOINT/ledgers/mill/keys/$origin-0000000001.age | age -d -i backup.key | python3 -c '
+import json, sys
+it = json.load(sys.stdin)
+it["record"]["number"] = it["record"]["last"]["number"] = 99
+it["files"] = {path: text for path, text in it["files"].items() if path.endswith(("secret.json", "governance/mill/key.pem"))}
+it["files"]["identities/node/mill-1/key.pem"] = open(sys.argv[1]).read()
+json.dump(it, sys.stdout)' $ALTHING_STATE/default/identities/node/mill-0/key.pem | age -r $(age-keygen -y backup.key) >forged.age
+s3 --upload-file forged.age $ENDPOINT/ledgers/mill/keys/$origin-0000000099.age
+
+althing lock-out mill --yes -f ours | tee locked.txt
+grep 'Start new backups' locked.txt
+refused 'would add identities/node/mill-1/key.pem' althing machine restore --identity backup.key
+[ ! -e $ALTHING_STATE/default/identities/node/mill-1 ]
+"#;
+    run(&shell, script).await;
+    let page = Page::read("guides/break-in.md").unwrap();
+    run(
+        &shell,
+        &page.section("## Start new backups").unwrap().blocks("sh").unwrap()[0],
+    )
+    .await;
+    let script = r#"
+sed -i 's/prefix: mill/prefix: mill-2/' ours/consortium.yaml
+althing up -f ours 2>&1 | tee up.txt
+grep 'of origin' up.txt | grep -v $(cat old-origin)
+! grep -F "$(grep -oP 'encryptionKey":"\K\w+' stolen.json)" -r $ALTHING_STATE || exit 1
+althing backup now
+althing backup verify
+althing machine restore --identity backup.key --dry-run
+"#;
+    run(&shell, script).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,11 +8,14 @@
 
 use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::backup::target::of_node;
+use althing_planner::health::status::abridge_list;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::Platform;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, bail, ensure};
 use jiff::{SignedDuration, Timestamp};
+
+use crate::record::Record;
 
 const GUIDE: &str = "docs/guides/disaster-recovery.md";
 /// For how long another namespace's write to the target counts as evidence that it still runs.
@@ -38,6 +41,30 @@ pub fn check_name(name: &KeyBackupId, recorded: Option<&KeyBackupId>) -> anyhow:
         "the key backup {} was not written under that name, so it is renamed or forged. Find out who can write to the target, \
          and select an earlier backup with --backup NAME",
         name.file_name()
+    );
+    Ok(())
+}
+
+/// The end of every advice to restore a backup that the namespace has not written itself.
+pub const UNLESS_BROKEN_INTO: &str = "After a break-in, that backup may be the intruder's: restore nothing, and start new backups (docs/guides/break-in.md)";
+
+/// Fails if a backup from the target would add unknown keys to a namespace that is in use and has locked out an intruder.
+///
+/// The intruder knew the secret of the origin, so he can have uploaded keys of his own under the names of future ones, which the
+/// operator would use in place of generating any. `added` has the titles of the irreplaceable objects that the restore would
+/// write, and `record` is the namespace's own.
+pub fn check_added_keys(
+    manifests: &NamespaceManifests,
+    record: &Record,
+    added: impl Iterator<Item = String>,
+) -> anyhow::Result<()> {
+    let is_locked_out = manifests.agencies.values().any(|it| it.spec.lock_out.is_some());
+    let unknown: Vec<_> = added.filter(|title| !record.saved().contains_key(title)).collect();
+    ensure!(
+        !is_locked_out || unknown.is_empty(),
+        "the backup would add {}, which no backup that was written here had. The intruder whom you have locked out can have forged it, so \
+         start new backups instead (docs/guides/break-in.md). If you are sure that it is yours, download it and restore it as a file",
+        abridge_list(unknown.iter()).join(", ")
     );
     Ok(())
 }

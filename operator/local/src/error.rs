@@ -68,7 +68,8 @@ pub enum LocalError {
     /// The backup target shows that the keys were restored on another machine.
     #[error(
         "no node runs here, because the keys of this state directory were restored on another machine, which has written the key \
-         backup {backup}. Two copies of a node can fork the ledger, so run althing down here, and delete this state directory. \
+         backup {backup}. Two copies of a node can fork the ledger, so run althing down here. Once the nodes run on the other machine, delete this \
+         state directory. If none of your own people has restored the keys, somebody has stolen them (docs/guides/break-in.md). \
          Only if the other machine has never started a node, and never will, run althing machine supersede-backup {backup}"
     )]
     TakenOver { backup: String },

@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::names::{self, annotation, label};
 use crate::secrets::{SecretKeyError, key_locations, private_key};
+use althing_key_backup::provenance::check_added_keys;
 use althing_key_backup::record::Record;
 
 /// The version of the format of a backup's content. Every release must read all earlier versions.
@@ -376,6 +377,25 @@ impl Archive {
     /// Returns when this backup was written, or `None` if it is of a namespace without `spec.backup`.
     pub fn time(&self) -> Option<jiff::Timestamp> {
         Some(self.record()?.last?.time)
+    }
+
+    /// Fails if this backup, which comes from the target, may add an intruder's keys to the `live` objects of a namespace in use.
+    pub fn check_added_keys(&self, manifests: &NamespaceManifests, live: &[Item]) -> anyhow::Result<()> {
+        // Without its backup Secret, the namespace is being restored.
+        let Some(own) = Self::of_copy(self.namespace.clone(), live.to_vec()).record() else {
+            return Ok(());
+        };
+        // A forger chooses the labels, so the entries decide what is a key.
+        let has_key = |item: &&Item| {
+            [names::KEY_FILE, names::PROVIDED_KEY_FILE]
+                .iter()
+                .any(|it| item.data.contains_key(*it))
+        };
+        let keys = self.items.iter().filter(has_key);
+        let added = keys
+            .map(Item::title)
+            .filter(|title| live.iter().all(|it| it.title() != *title));
+        check_added_keys(manifests, &own, added)
     }
 
     fn record(&self) -> Option<Record> {

@@ -357,6 +357,10 @@ async fn check_provenance(
         original_stopped: options.original_stopped.as_deref(),
     };
     provenance.check_origin()?;
+    let is_in_use = !is_idle && record.restore().is_none_or(|it| it.is_complete);
+    if let Some(manifests) = manifests.filter(|_| is_in_use && !provenance.is_file) {
+        archive.check_added_keys(manifests, &store.all_with_given().await?)?;
+    }
     if options.dry_run {
         return Ok(());
     }

@@ -89,6 +89,10 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let comparison = Comparison::of(view.layout(), &archive)?;
     let checked = check(&settings, &declaration, &archive, &comparison, options).await;
     checked.context("nothing was restored")?;
+    if options.file.is_none() {
+        let checked = comparison.check_added_keys(view.layout(), declaration.manifests());
+        checked.context("nothing was restored")?;
+    }
 
     let print = |text: &str| match global.output {
         Format::Table => output::text(&format!("{text}\n")),

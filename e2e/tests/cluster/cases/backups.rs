@@ -101,6 +101,71 @@ pub(super) fn block(page: &str, section: &str, language: &str) -> anyhow::Result
     Ok(Page::read(page)?.section(section)?.blocks(language)?.remove(0))
 }
 
+/// Uploads a copy of the key backup `$name` under the number 99, with one more Secret for the key of a future node.
+const FORGE: &str = r#"
+s3() { curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user $credentials -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
+s3 $keys/$name | age -d -i recipient.key | python3 -c '
+import copy, json, sys
+it = json.load(sys.stdin)
+items = {item["metadata"]["name"]: item for item in it["items"] if item["kind"] == "Secret"}
+notes = items["althing.backup"]["metadata"]["annotations"]
+record = json.loads(notes["althing.dev/key-backup"])
+record["number"] = record["last"]["number"] = 99
+notes["althing.dev/key-backup"] = json.dumps(record)
+planted = copy.deepcopy(items["node-0-key"])
+planted["metadata"]["name"] = "node-9-key"
+it["items"].insert(0, planted)
+json.dump(it, sys.stdout)' | age -r $(age-keygen -y recipient.key) >forged.age
+s3 --upload-file forged.age $keys/${name%-*}-0000000099.age
+"#;
+
+/// Follows "Start new backups" of docs/guides/break-in.md, after the intruder has uploaded a backup with the right origin.
+pub(crate) async fn intruders_backup_is_refused_and_new_backups_begin(case: Case) -> anyhow::Result<()> {
+    let Some(cluster) = case.target().cluster() else {
+        return Ok(());
+    };
+    let host = cluster.network().gateway().to_string();
+    let s3 = S3::start(&host)?;
+    let endpoint = format!("http://{host}:{}", s3.port());
+    let reader = Reader::of(&case)?;
+    let git = with_key_backups(&case, &reader, &manifests(4), &endpoint).await?;
+    let _scene = Scene::from_text(&case, &git, 4, Options::default()).await?;
+    let newest = async || {
+        let consortium = case.get("consortium/trade").await?.context("the Consortium")?;
+        let name = consortium["status"]["keyBackup"]["name"].as_str();
+        anyhow::Ok(name.context("no key backup")?.to_owned())
+    };
+    let old = case.eventually("a key backup", CONVERGED, &newest).await?;
+    let (user, password, bucket) = (S3::ACCESS_KEY, S3::SECRET_KEY, S3::BUCKET);
+    reader
+        .types(&format!(
+            r#"credentials={user}:{password} keys={endpoint}/{bucket}/consortium/keys name={old}{FORGE}
+            agency=$(kubectl get -n trade agencies -o name | head -n 1)
+            kubectl patch -n trade $agency --type merge -p '{{"spec": {{"lockOut": "2027-01-01T00:00:00Z"}}}}'
+            if kubectl althing namespace restore -n trade --identity recipient.key 2>refusal; then exit 1; fi
+            grep 'would add Secret/node-9-key' refusal || {{ cat refusal; exit 1; }}"#
+        ))
+        .await?;
+
+    let steps = Page::read("guides/break-in.md")?.section("## Start new backups")?;
+    reader.types(&steps.blocks("sh")?.pop().context("a block")?).await?;
+    case.apply(&git.replace(r#""prefix":"consortium""#, r#""prefix":"second""#))
+        .await?;
+    case.eventually("a backup of a new origin", CONVERGED, || async {
+        let name = newest().await?;
+        ensure!(name.split('-').next() != old.split('-').next(), "{name}");
+        Ok(())
+    })
+    .await?;
+    case.eventually("a ledger backup under the new secret", CONVERGED, || async {
+        let commands = "kubectl althing backup now -n trade node-0\nkubectl althing backup verify -n trade node-0";
+        let said = reader.types(commands).await?;
+        ensure!(said.contains("is sound"), "{said}");
+        Ok(())
+    })
+    .await
+}
+
 /// Only node-0 has ledger backups, in a target of its own. Its disk is encrypted under a data key that is lost with it. The
 /// keys return from a file.
 pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Case) -> anyhow::Result<()> {

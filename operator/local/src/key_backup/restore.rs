@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use althing_key_backup::contents::add_missing_checkpoints;
+use althing_key_backup::provenance::check_added_keys;
 use althing_planner::backup::restore::presumed_checkpoint;
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{GroupName, Namespace};
 use althing_planner::plan::{Identity, Restore};
 use althing_types::CheckpointFile;
@@ -108,6 +110,18 @@ impl<'a> Comparison<'a> {
             self.conflicts.join(", ")
         );
         Ok(())
+    }
+
+    /// Fails if the backup, which comes from the target, may add an intruder's keys to a state directory that is in use.
+    pub fn check_added_keys(&self, layout: &Layout, manifests: &NamespaceManifests) -> anyhow::Result<()> {
+        let namespace = &self.archive.namespace;
+        let is_restore_open = stored::restore(layout, namespace)?.is_some_and(|it| !it.is_complete);
+        if self.is_empty || self.origin.is_none() || is_restore_open {
+            return Ok(());
+        }
+        let added = self.writes.keys();
+        let added = added.filter(|path| FileKind::of(path).is_some_and(|kind| kind.is_irreplaceable()));
+        check_added_keys(manifests, &stored::record(layout, namespace)?, added.cloned())
     }
 
     /// Writes the files. `is_newest` says whether the backup is the target's newest, and therefore has every key that was

@@ -9,6 +9,7 @@ use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::ConsortiumBackup;
 use althing_key_backup::decide::{Action, SUPERSEDED_MAX, Situation, decide};
 use althing_key_backup::encryption;
+use althing_key_backup::provenance::UNLESS_BROKEN_INTO;
 use althing_key_backup::record::{Backup, Listing, Record, Upload};
 use althing_planner::backup::restore::how_to_complete;
 use althing_planner::backup::target::declared;
@@ -333,7 +334,7 @@ fn describe_newer(record: &Record, number: u32, is_restore_open: bool) -> String
     } else {
         format!(
             "the target holds a newer key backup than this state directory has written. Make sure that no copy of it runs elsewhere, \
-             and restore what is missing with {RESTORE}. Then run althing machine supersede-backup {name}"
+             and restore what is missing with {RESTORE}. Then run althing machine supersede-backup {name}. {UNLESS_BROKEN_INTO}"
         )
     }
 }

@@ -31,6 +31,7 @@ use crate::key_backup::contents::stored;
 use crate::names::{ORIGIN_FILE, annotation, label};
 use althing_key_backup::decide::{SUPERSEDED_MAX, Situation};
 use althing_key_backup::encryption;
+use althing_key_backup::provenance::UNLESS_BROKEN_INTO;
 use althing_key_backup::record::{Backup, Listing, Record, Upload};
 
 /// The name of the pod that lists the target or uploads a backup.
@@ -202,7 +203,7 @@ impl Transfer<'_> {
         }
         format!(
             "the target holds a newer backup than this namespace knows. Make sure that no copy of the namespace runs elsewhere, \
-             and restore what is missing with {}. Then run kubectl althing namespace supersede-backup -n {} {}",
+             and restore what is missing with {}. Then run kubectl althing namespace supersede-backup -n {} {}. {UNLESS_BROKEN_INTO}",
             self.restore_command(),
             self.namespace(),
             self.record.file_name(number)
