@@ -999,8 +999,8 @@ spec:
               rule: "!has(self.registrar) || !has(oldSelf.registrar) || (has(self.registrar.managed) && has(oldSelf.registrar.managed)) || (has(self.registrar.secretName) && has(oldSelf.registrar.secretName))"
             - message: "spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"
               rule: "!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())"
-            - message: "spec.revocations: the list cannot be removed, and its sequence never falls"
-              rule: "!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)"
+            - message: "spec.revocations: the list cannot be removed"
+              rule: "!has(oldSelf.revocations) || has(self.revocations)"
             - message: "spec.revocations.signature is required where the registrar is elsewhere: give the file of the registrar's command revoke to revoke --list"
               rule: "!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)"
             - message: >-

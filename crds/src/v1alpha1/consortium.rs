@@ -48,8 +48,8 @@ pub const REGISTRAR_MOVE_STEPS: &str = "spec.registrar: the chain key moves betw
         .message(REGISTRAR_MOVE_STEPS),
     validation = Rule::new("!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())")
         .message("spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"),
-    validation = Rule::new("!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)")
-        .message("spec.revocations: the list cannot be removed, and its sequence never falls"),
+    validation = Rule::new("!has(oldSelf.revocations) || has(self.revocations)")
+        .message("spec.revocations: the list cannot be removed"),
     validation = Rule::new("!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)")
         .message("spec.revocations.signature is required where the registrar is elsewhere: give the file of the registrar's command revoke to revoke --list"),
     validation = Rule::new("has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)")

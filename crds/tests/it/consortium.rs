@@ -91,13 +91,13 @@ fn a_chain_needs_a_registrar_or_somebody_to_trust() {
 }
 
 #[test]
-fn rule_11_revocations_never_shrink_or_vanish() {
+fn rule_11_revocations_never_vanish() {
     let at = |sequence: i64| with(&example(), &[("/spec/revocations", json!({"sequence": sequence}))]);
     at(3).validate_cel_update(&at(3)).unwrap();
     at(4).validate_cel_update(&at(3)).unwrap();
-    at(1).validate_cel_update(&example()).unwrap();
-    refused(at(2).validate_cel_update(&at(3)), "never falls");
-    refused(example().validate_cel_update(&at(3)), "never falls");
+    at(1).validate_cel_update(&example()).unwrap(); // A thief of the chain key may have chosen the earlier number. The operator compares the entries.
+    at(2).validate_cel_update(&at(3)).unwrap();
+    refused(example().validate_cel_update(&at(3)), "cannot be removed");
 }
 
 #[test]

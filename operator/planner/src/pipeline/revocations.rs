@@ -186,12 +186,15 @@ fn forced_entries(
     before: Option<&AcceptedRevocations>,
 ) -> Option<(i64, BTreeSet<String>)> {
     let declared = consortium.forced_sequence?;
-    if consortium.revocation_sequence == Some(declared) {
-        return Some((declared, consortium.revocations.entries()));
+    let earlier = before.and_then(|it| Some((it.forced_sequence?, it.forced.iter().cloned().collect())));
+    let earlier = earlier.filter(|(sequence, _)| *sequence <= declared);
+    // The signer of a list chooses its number, so a number forces only the first list that reaches it.
+    let is_used = earlier.as_ref().is_some_and(|(sequence, _)| *sequence == declared);
+    match consortium.revocation_sequence {
+        Some(sequence) if sequence == declared && !is_used => Some((declared, consortium.revocations.entries())),
+        Some(sequence) if sequence > declared => Some((declared, earlier.map_or_default(|(_, entries)| entries))),
+        _ => earlier,
     }
-    let before = before?;
-    let earlier = before.forced_sequence.filter(|earlier| *earlier <= declared)?;
-    Some((earlier, before.forced.iter().cloned().collect()))
 }
 
 /// The effect of a revocation list on the sealers.

@@ -201,7 +201,6 @@ fn list_in_force_stays_when_the_manifest_goes_back() {
     for list in [
         Value::Null,
         json!({"sequence": 1, "keyHashes": [first]}),
-        json!({"sequence": 2, "keyHashes": [first, second, "03".repeat(32)]}),
         json!({"sequence": 3, "keyHashes": [first]}),
     ] {
         let plan = fixture.revoke(list.clone());
@@ -330,6 +329,9 @@ fn force_covers_the_entries_of_one_list_until_it_is_taken_back() {
     fixture.force(Some(1));
     fixture.revoke(json!({"sequence": 1, "nodeIds": [first]}));
     fixture.revoke(json!({"sequence": 2, "nodeIds": [first, second]}));
+    assert!(fixture.enforces(&first) && fixture.spares("node-3", &second));
+    // The registrar cannot extend the force by using its number again.
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [first, second]}));
     assert!(fixture.enforces(&first) && fixture.spares("node-3", &second));
     // A revert takes out the list too. That part is refused.
     fixture.force(None);

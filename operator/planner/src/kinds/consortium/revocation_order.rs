@@ -9,8 +9,7 @@ use althing_crds::v1alpha1::AcceptedRevocations;
 use super::ValidatedConsortium;
 use crate::kinds::{Outcome, PlanError};
 
-/// Fails if the revocation list is missing, lacks an entry of the one in force, or differs from it
-/// under the same sequence number.
+/// Fails if the revocation list is missing, or lacks an entry of the one in force.
 ///
 /// The list in force, `accepted`, must come from the status. A refusal puts the stored spec in force, which anyone who may write a
 /// ConfigMap can forge, so that spec must not be able to cause the refusal.
@@ -20,22 +19,18 @@ pub fn check(accepted: Option<&AcceptedRevocations>, consortium: &ValidatedConso
     };
     let refuse = |found: String| {
         let accepted = format!(
-            "the list with sequence {}, or one with another sequence that keeps all its entries",
+            "the list with sequence {}, or another one that keeps all its entries",
             before.sequence
         );
         Err(PlanError::field("spec.revocations", found, &accepted))
     };
-    let Some(sequence) = consortium.revocation_sequence else {
+    if consortium.revocation_sequence.is_none() {
         return refuse("no list".to_owned());
-    };
+    }
     let entries = consortium.revocations.entries();
     let mut earlier = before.enforced.iter().chain(&before.waiting);
     if let Some(dropped) = earlier.find(|entry| !entries.contains(*entry)) {
         return refuse(format!("a list without the entry {dropped}"));
-    }
-    let has_more = entries.len() > before.enforced.len() + before.waiting.len();
-    if sequence == before.sequence && has_more {
-        return refuse(format!("a changed list that still has sequence {sequence}"));
     }
     Ok(())
 }
