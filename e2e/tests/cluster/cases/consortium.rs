@@ -98,8 +98,9 @@ pub(crate) async fn whole(case: &Case, patience: Duration) -> anyhow::Result<()>
         for kind in MANIFESTS {
             for object in case.list(kind).await? {
                 let told = || format!("{kind} {}: {}", object["metadata"]["name"], object["status"]);
-                ensure!(says(&object, "Ready"), "{}", told());
-                ensure!(kind != "Node" || says(&object, "InSync"), "{}", told());
+                ensure!(says(&object, "Ready"), "{}", told()); // Nothing here can tell whether another company's node is in sync.
+                let is_own_node = kind == "Node" && object["spec"]["external"].is_null();
+                ensure!(!is_own_node || says(&object, "InSync"), "{}", told());
             }
         }
         Ok(())
