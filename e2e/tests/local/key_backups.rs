@@ -133,7 +133,8 @@ s3 --upload-file forged.age $ENDPOINT/ledgers/mill/keys/$origin-0000000099.age
 
 althing lock-out mill --yes -f ours | tee locked.txt
 grep 'Start new backups' locked.txt
-refused 'would add identities/node/mill-1/key.pem' althing machine restore --identity backup.key
+althing machine restore --identity backup.key 2>&1 | tee restored.txt
+grep 'leaves out identities/node/mill-1/key.pem' restored.txt
 [ ! -e $ALTHING_STATE/default/identities/node/mill-1 ]
 "#;
     run(&shell, script).await;

@@ -48,25 +48,26 @@ pub fn check_name(name: &KeyBackupId, recorded: Option<&KeyBackupId>) -> anyhow:
 /// The end of every advice to restore a backup that the namespace has not written itself.
 pub const UNLESS_BROKEN_INTO: &str = "After a break-in, that backup may be the intruder's: restore nothing, and start new backups (docs/guides/break-in.md)";
 
-/// Fails if a backup from the target would add unknown keys to a namespace that is in use and has locked out an intruder.
+/// Returns whether a restore from the target must leave out the key or genesis `title`, which the namespace lacks. `record` is
+/// the namespace's own, and has no backup while the namespace is being rebuilt.
 ///
-/// The intruder knew the secret of the origin, so he can have uploaded keys of his own under the names of future ones, which the
-/// operator would use in place of generating any. `added` has the titles of the irreplaceable objects that the restore would
-/// write, and `record` is the namespace's own.
-pub fn check_added_keys(
-    manifests: &NamespaceManifests,
-    record: &Record,
-    added: impl Iterator<Item = String>,
-) -> anyhow::Result<()> {
+/// An intruder knew the secret of the origin, so he can have uploaded keys of his own under the names of future ones, which the
+/// operator would use in place of generating any. After a lock-out, a repair therefore adds only what the namespace has had.
+pub fn may_be_planted(manifests: &NamespaceManifests, record: &Record, title: &str) -> bool {
     let is_locked_out = manifests.agencies.values().any(|it| it.spec.lock_out.is_some());
-    let unknown: Vec<_> = added.filter(|title| !record.saved().contains_key(title)).collect();
-    ensure!(
-        !is_locked_out || unknown.is_empty(),
-        "the backup would add {}, which no backup that was written here had. The intruder whom you have locked out can have forged it, so \
-         start new backups instead (docs/guides/break-in.md). If you are sure that it is yours, download it and restore it as a file",
-        abridge_list(unknown.iter()).join(", ")
-    );
-    Ok(())
+    is_locked_out && record.last.is_some() && !record.saved().contains_key(title)
+}
+
+/// Returns the warning about the objects with these `titles`, which [`may_be_planted`] has selected, if there are any.
+pub fn left_out(titles: &[String]) -> Option<String> {
+    (!titles.is_empty()).then(|| {
+        format!(
+            "the restore leaves out {}, which the intruder whom you have locked out can have put into the backup. Start new backups, \
+             unless you have done so (docs/guides/break-in.md). If you need one of these and are sure of the backup, download it and \
+             restore it as a file",
+            abridge_list(titles.iter()).join(", ")
+        )
+    })
 }
 
 /// Converts the time of a target's last write. Fails if the target could not be searched, which must not pass for silence.

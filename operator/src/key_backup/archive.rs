@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::names::{self, annotation, label};
 use crate::secrets::{SecretKeyError, key_locations, private_key};
-use althing_key_backup::provenance::check_added_keys;
+use althing_key_backup::provenance::may_be_planted;
 use althing_key_backup::record::Record;
 
 /// The version of the format of a backup's content. Every release must read all earlier versions.
@@ -379,23 +379,21 @@ impl Archive {
         Some(self.record()?.last?.time)
     }
 
-    /// Fails if this backup, which comes from the target, may add an intruder's keys to the `live` objects of a namespace in use.
-    pub fn check_added_keys(&self, manifests: &NamespaceManifests, live: &[Item]) -> anyhow::Result<()> {
-        // Without its backup Secret, the namespace is being restored.
-        let Some(own) = Self::of_copy(self.namespace.clone(), live.to_vec()).record() else {
-            return Ok(());
-        };
-        // A forger chooses the labels, so the entries decide what is a key.
-        let has_key = |item: &&Item| {
-            [names::KEY_FILE, names::PROVIDED_KEY_FILE]
-                .iter()
-                .any(|it| item.data.contains_key(*it))
-        };
-        let keys = self.items.iter().filter(has_key);
-        let added = keys
-            .map(Item::title)
-            .filter(|title| live.iter().all(|it| it.title() != *title));
-        check_added_keys(manifests, &own, added)
+    /// Removes the keys and genesis records that [may be an intruder's](may_be_planted) from a backup that the target has
+    /// offered, and returns their titles. `live` has the objects of the namespace.
+    pub fn leave_out_planted(&mut self, manifests: &NamespaceManifests, live: &[Item]) -> Vec<String> {
+        let own = Self::of_copy(self.namespace.clone(), live.to_vec())
+            .record()
+            .unwrap_or_default();
+        let planted = self.items.extract_if(.., |item| {
+            // A forger chooses the labels, so the entries decide what an object is.
+            let guarded = [names::KEY_FILE, names::PROVIDED_KEY_FILE, names::GENESIS_FILE];
+            let title = item.title();
+            guarded.iter().any(|it| item.data.contains_key(*it))
+                && live.iter().all(|it| it.title() != title)
+                && may_be_planted(manifests, &own, &title)
+        });
+        planted.map(|it| it.title()).collect()
     }
 
     fn record(&self) -> Option<Record> {

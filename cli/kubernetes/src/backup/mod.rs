@@ -45,7 +45,7 @@ use crate::target::{Scope, Target};
 use althing_cli::restore_groups::{Outcome, RecoverArgs};
 use althing_cli::wait::Wait;
 use althing_key_backup::encryption;
-use althing_key_backup::provenance::{OLD_NODES_MUST_BE_OFF, Provenance, parse_backup_name};
+use althing_key_backup::provenance::{OLD_NODES_MUST_BE_OFF, Provenance, left_out, parse_backup_name};
 use althing_key_backup::revocations::{LastRevocation, check_revocations, stale_revocations};
 
 /// How long a restore waits for cert-manager to issue a pair.
@@ -251,6 +251,13 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
         archive.ignore_unused(manifests, &mut live);
     }
     let newer = archive.lacks(&live);
+    if let Some(manifests) = manifests
+        .as_ref()
+        .filter(|_| options.identity.is_some() && options.file.is_none())
+    {
+        let planted = archive.leave_out_planted(manifests, &store.all_with_given().await?);
+        left_out(&planted).into_iter().for_each(output::warning);
+    }
     let mut report = Box::pin(restore_objects(&store, &mut record, &archive, options)).await?;
     let print = |text: &str| match format {
         Format::Table => output::text(&format!("{text}\n")),
@@ -357,10 +364,6 @@ async fn check_provenance(
         original_stopped: options.original_stopped.as_deref(),
     };
     provenance.check_origin()?;
-    let is_in_use = !is_idle && record.restore().is_none_or(|it| it.is_complete);
-    if let Some(manifests) = manifests.filter(|_| is_in_use && !provenance.is_file) {
-        archive.check_added_keys(manifests, &store.all_with_given().await?)?;
-    }
     if options.dry_run {
         return Ok(());
     }

@@ -85,14 +85,14 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         .map_or_else(|| state::required_source(&view), Ok)?;
     let declaration = Declaration::read(&path, &view)?;
     let namespace = &declaration.manifests().namespace;
-    let archive = read_archive(&settings, &declaration, options)?;
+    let mut archive = read_archive(&settings, &declaration, options)?;
+    if options.file.is_none() {
+        let planted = archive.leave_out_planted(view.layout(), declaration.manifests())?;
+        provenance::left_out(&planted).into_iter().for_each(output::warning);
+    }
     let comparison = Comparison::of(view.layout(), &archive)?;
     let checked = check(&settings, &declaration, &archive, &comparison, options).await;
     checked.context("nothing was restored")?;
-    if options.file.is_none() {
-        let checked = comparison.check_added_keys(view.layout(), declaration.manifests());
-        checked.context("nothing was restored")?;
-    }
 
     let print = |text: &str| match global.output {
         Format::Table => output::text(&format!("{text}\n")),

@@ -120,7 +120,7 @@ s3 --upload-file forged.age $keys/${name%-*}-0000000099.age
 "#;
 
 /// Follows "Start new backups" of docs/guides/break-in.md, after the intruder has uploaded a backup with the right origin.
-pub(crate) async fn intruders_backup_is_refused_and_new_backups_begin(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
     };
@@ -142,8 +142,9 @@ pub(crate) async fn intruders_backup_is_refused_and_new_backups_begin(case: Case
             r#"credentials={user}:{password} keys={endpoint}/{bucket}/consortium/keys name={old}{FORGE}
             agency=$(kubectl get -n trade agencies -o name | head -n 1)
             kubectl patch -n trade $agency --type merge -p '{{"spec": {{"lockOut": "2027-01-01T00:00:00Z"}}}}'
-            if kubectl althing namespace restore -n trade --identity recipient.key 2>refusal; then exit 1; fi
-            grep 'would add Secret/node-9-key' refusal || {{ cat refusal; exit 1; }}"#
+            kubectl althing namespace restore -n trade --identity recipient.key 2>&1 | tee restored
+            grep 'leaves out Secret/node-9-key' restored
+            [ -z "$(kubectl get -n trade secret node-9-key --ignore-not-found)" ]"#
         ))
         .await?;
 

@@ -194,7 +194,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(companies::company_is_told_when_it_is_voted_out),
         case!(companies::joiner_is_a_sealer_again_after_a_restore),
         case!(backups::deleted_namespace_returns_from_git_s3_and_its_keys),
-        case!(backups::intruders_backup_is_refused_and_new_backups_begin),
+        case!(backups::intruders_backup_adds_no_key_and_new_backups_begin),
         case!(encryption::key_of_a_disk_is_awaited_and_rotated_in_its_secret),
         case!(encryption::node_logs_in_to_vault_and_is_not_restarted_while_it_is_sealed),
         case!(companies::identities_return_when_a_backup_is_restored),

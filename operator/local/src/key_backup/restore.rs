@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_key_backup::contents::add_missing_checkpoints;
-use althing_key_backup::provenance::check_added_keys;
+use althing_key_backup::provenance::may_be_planted;
 use althing_planner::backup::restore::presumed_checkpoint;
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::manifest::NamespaceManifests;
@@ -112,18 +112,6 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    /// Fails if the backup, which comes from the target, may add an intruder's keys to a state directory that is in use.
-    pub fn check_added_keys(&self, layout: &Layout, manifests: &NamespaceManifests) -> anyhow::Result<()> {
-        let namespace = &self.archive.namespace;
-        let is_restore_open = stored::restore(layout, namespace)?.is_some_and(|it| !it.is_complete);
-        if self.is_empty || self.origin.is_none() || is_restore_open {
-            return Ok(());
-        }
-        let added = self.writes.keys();
-        let added = added.filter(|path| FileKind::of(path).is_some_and(|kind| kind.is_irreplaceable()));
-        check_added_keys(manifests, &stored::record(layout, namespace)?, added.cloned())
-    }
-
     /// Writes the files. `is_newest` says whether the backup is the target's newest, and therefore has every key that was
     /// ever used. The caller holds the directory's lock.
     pub(crate) fn write(&self, layout: &Layout, is_newest: bool) -> anyhow::Result<()> {
@@ -152,6 +140,34 @@ impl<'a> Comparison<'a> {
             stored::store_restore(layout, namespace, restore)?;
         }
         Ok(durable::remove(&layout.restoring(namespace))?)
+    }
+}
+
+impl Archive {
+    /// Removes the keys and genesis records that [may be an intruder's](may_be_planted) from a backup that the target has
+    /// offered, and returns their paths.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file of the state directory cannot be read.
+    pub fn leave_out_planted(
+        &mut self,
+        layout: &Layout,
+        manifests: &NamespaceManifests,
+    ) -> anyhow::Result<Vec<String>> {
+        let live = read_files(layout, &self.namespace)?;
+        let record = stored::record(layout, &self.namespace)?;
+        let planted = self.files.keys().filter(|path| {
+            let is_guarded = matches!(FileKind::of(path), Some(FileKind::Key(_) | FileKind::Genesis(_)));
+            is_guarded && !live.contains_key(*path) && may_be_planted(manifests, &record, path)
+        });
+        let planted: Vec<_> = planted.cloned().collect();
+        for path in &planted {
+            // A certificate without its key would make the key count as lost.
+            let folder = path.strip_suffix("key.pem").unwrap_or(path);
+            self.files.retain(|it, _| !it.starts_with(folder));
+        }
+        Ok(planted)
     }
 }
 
