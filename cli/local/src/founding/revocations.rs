@@ -87,5 +87,5 @@ async fn partner_adopts_only_a_signed_and_newer_list() {
     assert!(b.read("git/consortium.yaml").contains("revocations"));
     revoke(b, "--list FILE").await.unwrap();
     receive(&first);
-    refuses(b, "--list FILE --yes", "you have list 2 already").await;
+    refuses(b, "--list FILE --yes", "lacks entries of your list 2").await;
 }
