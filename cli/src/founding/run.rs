@@ -406,11 +406,18 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Waits until this namespace has signed the genesis of `group`. Unless `no_wait` is set, then waits until the other
-    /// founders have signed it too and the group runs.
+    /// Waits until this namespace has computed the genesis of `group`. Unless `no_wait` is set, then waits until all
+    /// founders have signed it and the group runs.
     async fn await_founders(&mut self, group: &GroupName, no_wait: bool) -> anyhow::Result<View> {
         self.until_running(None).await?;
-        let (view, ()) = self.until(|view| view.genesis_hash(group.as_str()).map(drop)).await?;
+        let is_computed = |view: &View| {
+            // While another founder's signature of an earlier welcome stands, the status has no hash.
+            if !view.awaits_founders(group) {
+                view.genesis_hash(group.as_str())?;
+            }
+            Ok(())
+        };
+        let (view, ()) = self.until(is_computed).await?;
         if no_wait {
             self.note(format!("You have accepted {group}. It starts when all founders have."));
             return Ok(view);
