@@ -142,7 +142,9 @@ impl NodeMetrics {
         if let Some(disk) = file_system_of(folder) {
             let bytes = |blocks: u64| signed(blocks.saturating_mul(disk.f_frsize));
             self.0.data_free.set(bytes(disk.f_bavail));
-            self.0.data_size.set(bytes(disk.f_blocks));
+            // As in `df`, the blocks that are reserved for root do not count. An empty disk could otherwise seem almost full.
+            let reserved = disk.f_bfree.saturating_sub(disk.f_bavail);
+            self.0.data_size.set(bytes(disk.f_blocks.saturating_sub(reserved)));
         }
     }
 
@@ -465,7 +467,7 @@ impl Families {
         );
         r.register_with_unit(
             "data_size",
-            "Size of the file system of the data folder",
+            "Size of the file system of the data folder, without reserved blocks",
             Unit::Bytes,
             self.data_size.clone(),
         );
