@@ -6,7 +6,7 @@ use althing_governance::{Change, ChangeRequest, Governance, Proposal, ProposalId
 use althing_planner::governance::tolerance::ToleranceChange;
 use althing_planner::governance::{
     self, AwaitedSealer, ChainView, Decision, Directory, Effect, Entry, Stage, TitleError, UnverifiedKey, Votable,
-    adopt, awaited_sealers, check_title, entries, lost_quorum, partial_members, replacement, role_text, votable,
+    adopt, awaited_sealers, check_title, entries, partial_members, replacement, role_text, unsafe_steps, votable,
 };
 use althing_planner::name::{AgencyName, GroupName};
 use althing_types::{Address, GroupId};
@@ -280,7 +280,7 @@ impl<'a> Review<'a> {
         let chain_refusal = || Some(names.refusal(proposal, &state.check_proposal(proposal).err()?));
         let refusal = title_refusal
             .or_else(chain_refusal)
-            .or_else(|| lost_quorum(state, proposal, &self.group.live, names));
+            .or_else(|| unsafe_steps(self.chain, proposal, &self.group.live, self.directory()));
         let effects = Effect::of(state, &requests);
         let manifests = self.status.manifests.as_ref();
         let bridges = manifests

@@ -54,6 +54,6 @@ pub use names::{Names, UnverifiedKey, account_of, role_text};
 pub use standing::{PartialMember, partial_members};
 pub use transaction::{Call, GovernanceTransaction, RETURNING, by_account, sign_transactions};
 pub use view::{ChainView, ResponseError, keep_newest, sources};
-pub use votes::{VotePlan, Voter, VotingContext, lost_quorum, needs_manual_vote, plan_votes};
+pub use votes::{VotePlan, Voter, VotingContext, needs_manual_vote, plan_votes, unsafe_steps};
 pub use witnesses::Witnesses;
 pub use wording::obstacle;

@@ -16,6 +16,7 @@ use althing_types::{Address, NodeId};
 use super::adopt::{competes, missed_decision};
 use super::declared::{Declared, Progress, declared};
 use super::standing::frozen_beneficiary;
+use super::tolerance::ToleranceChange;
 use super::wording::status_text;
 use super::{
     AgencyRequest, Call, ChainView, Change, Directory, Entry, GovernanceTransaction, Names, Stage, Votable,
@@ -85,9 +86,42 @@ pub fn needs_manual_vote(proposal: &Proposal) -> bool {
     proposal.is_forced() || proposal.changes_committee() || replaces_key || changes_access || changes_link
 }
 
-/// Returns why nobody should vote for a list whose removals would leave fewer `live` sealers than a quorum. The chain would
-/// hold the removals back, so that only the other changes would take effect. An empty `live` means that nothing is known.
-pub fn lost_quorum(state: &Governance, proposal: &Proposal, live: &[NodeId], names: Names<'_>) -> Option<String> {
+/// Returns why nobody should vote for the way in which `proposal` changes the sealers, although the chain would accept it.
+/// `live` has the sealers that are known to run, and is empty if nothing is known.
+pub fn unsafe_steps(
+    chain: &ChainView,
+    proposal: &Proposal,
+    live: &[NodeId],
+    directory: Directory<'_>,
+) -> Option<String> {
+    lost_quorum(&chain.governance, proposal, live, directory.names).or_else(|| unsafe_swap(chain, proposal, directory))
+}
+
+/// Refuses a list that replaces an agency's sealer, if that agency could stop the group between the two steps.
+///
+/// The chain adds the new sealer first, and the removal needs a block. The agency could prevent that block for ever, so asking
+/// for a routine replacement would be enough to take the group hostage.
+fn unsafe_swap(chain: &ChainView, proposal: &Proposal, directory: Directory<'_>) -> Option<String> {
+    let requests: Vec<_> = proposal.requests().cloned().collect();
+    let change = ToleranceChange::of(chain, directory.owners, &requests, &[])?;
+    change.able_to_stop_meanwhile().find_map(|agency| {
+        let is_replaced = |node: &NodeId| {
+            chain.governance.role(node) == Role::Sealer && directory.owners.of_node(node) == Some(agency)
+        };
+        let old = requests.iter().find_map(|request| match request {
+            ChangeRequest::Role(node, _) if is_replaced(node) => Some(directory.names.node_label(node)),
+            _ => None,
+        })?;
+        Some(format!(
+            "the new sealer of {agency} would be added before {old} is removed, and in between {agency} alone could stop the group for good; \
+             remove {old} in one proposal, and then add its successor in another"
+        ))
+    })
+}
+
+/// Refuses a list whose removals would leave fewer `live` sealers than a quorum. The chain would hold the removals back, so
+/// that only the other changes would take effect.
+fn lost_quorum(state: &Governance, proposal: &Proposal, live: &[NodeId], names: Names<'_>) -> Option<String> {
     let is_sealer = |node: &NodeId| state.role(node) == Role::Sealer;
     let removes = |request: &ChangeRequest| matches!(request, ChangeRequest::Role(node, _) if is_sealer(node));
     if proposal.changes().len() == 1 || !proposal.requests().any(removes) || live.is_empty() {
@@ -367,7 +401,7 @@ impl<'a> Comparison<'a> {
         }
         let title = check_title(proposal, self.state(), self.context.directory);
         let misdescribed = title.err().map(|error| error.to_string());
-        misdescribed.or_else(|| lost_quorum(self.state(), proposal, self.context.live, self.names()))
+        misdescribed.or_else(|| unsafe_steps(self.chain, proposal, self.context.live, self.context.directory))
     }
 
     /// Plans votes for a declared proposal from the local committee members until it passes, and records its progress.

@@ -323,6 +323,15 @@ impl ToleranceChange {
         }
     }
 
+    /// Returns the agencies that can stop the group between two steps, and can neither stop nor fork it before or afterwards.
+    pub(super) fn able_to_stop_meanwhile(&self) -> impl Iterator<Item = &str> {
+        let gains_both = |it: &&AgencyPowers| it.powers.contains(&Power::Stop) && it.powers.contains(&Power::Fork);
+        self.meanwhile
+            .iter()
+            .filter(gains_both)
+            .filter_map(|it| it.agency.as_deref())
+    }
+
     /// Returns the powers that agencies have only after the change.
     pub fn gained(&self) -> Vec<AgencyPowers> {
         difference(&self.then.alone, &self.now.alone)

@@ -302,6 +302,29 @@ fn voters_are_told_of_a_power_that_lasts_only_while_a_sealer_is_replaced() {
 }
 
 #[test]
+fn sealer_is_not_replaced_in_one_proposal_if_its_agency_could_stop_the_group_in_between() {
+    let mut consortium = Consortium::new();
+    let add = ChangeRequest::Role(consortium.second_node_of_d(), Role::Sealer);
+    let remove = ChangeRequest::Role(node("d"), Role::Free);
+    let plan = |consortium: &Consortium, requests: &[ChangeRequest]| {
+        let proposal = consortium.list("", requests.iter().cloned());
+        consortium.plan(&consortium.adopted(&Agreed::default(), &proposal))
+    };
+    let swap = plan(&consortium, &[add.clone(), remove.clone()]);
+    assert_eq!((calls(&swap), stages(&swap)), (vec![], [Stage::Refused].into()));
+    assert!(swap.differences[0].contains("remove d-0 in one proposal"), "{swap:?}");
+
+    // A sealer of another agency may take the place at once.
+    let newcomer = ChangeRequest::Role(node(NEWCOMER), Role::Sealer);
+    assert_eq!(calls(&plan(&consortium, &[newcomer, remove.clone()])).len(), 1);
+
+    assert_eq!(calls(&plan(&consortium, std::slice::from_ref(&remove))).len(), 1);
+    consortium.pass(&consortium.list("", [remove]));
+    consortium.attest();
+    assert_eq!(calls(&plan(&consortium, &[add])).len(), 1);
+}
+
+#[test]
 fn promotion_that_was_set_aside_counts_towards_the_powers_of_its_agency() {
     let mut consortium = Consortium::new();
     let second = consortium.second_node_of_d();

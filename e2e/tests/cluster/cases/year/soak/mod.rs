@@ -67,7 +67,7 @@ enum Event {
     DiskWiped(&'static str),
     /// The importer's observer leaves the group and joins it again.
     ObserverRejoins,
-    /// The importer's two nodes exchange their roles, in one proposal that also changes a setting.
+    /// The importer's two nodes exchange their roles, in two proposals. The first also changes a setting.
     SealerReplaced,
     SignersKilled,
     OperatorKilled,
@@ -311,8 +311,8 @@ impl Scenario for Soak<'_> {
                 self.replacements += 1;
                 let change = self.replacements;
                 let setting = format!("{change} configuration tx_count_limit {}", 1_000 + change);
-                self.vote(&[(observer, "Sealer"), (sealer, "Observer")], &[setting])
-                    .await?;
+                self.vote(&[(sealer, "Observer")], &[setting]).await?;
+                self.vote(&[(observer, "Sealer")], &[]).await?;
                 self.importer = [observer, sealer];
             }
             Event::SignersKilled => {
