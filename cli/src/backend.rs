@@ -169,12 +169,13 @@ pub trait Backend: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Changes one applied Agency by a JSON merge patch (RFC 7386).
-    fn patch_agency<'a>(
-        &'a self,
-        _agency: &'a AgencyName,
-        _patch: &'a Value,
-    ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+    /// Changes one applied Agency or Consortium by a JSON merge patch (RFC 7386).
+    fn patch<'a>(&'a self, _object: &'a ObjectRef, _patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
+    }
+
+    /// Deletes the secret of the Consortium's backups, if it exists. The operator generates another once the target is empty.
+    fn delete_backup_secret(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 

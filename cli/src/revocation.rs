@@ -71,17 +71,33 @@ impl AgencyManifest {
         backend: &dyn Backend,
         fields: &[(&[&str], Value)],
     ) -> anyhow::Result<Vec<PathBuf>> {
+        let agency = ObjectRef::Agency(self.name.clone());
+        self.change_object(backend, &agency, fields).await
+    }
+
+    /// Returns another manifest of the folder.
+    pub(crate) fn object(&self, object: &ObjectRef) -> anyhow::Result<Value> {
+        self.folder.get(object.kind(), object.name())
+    }
+
+    /// Does the same as [`Self::change`] to any `object` of the folder.
+    pub(crate) async fn change_object(
+        &mut self,
+        backend: &dyn Backend,
+        object: &ObjectRef,
+        fields: &[(&[&str], Value)],
+    ) -> anyhow::Result<Vec<PathBuf>> {
         let mut edited = self.folder.clone();
         let mut patch = Value::Null;
         for (path, value) in fields {
-            edited.set(("Agency", self.name.as_str()), path, value.clone())?;
+            edited.set((object.kind(), object.name()), path, value.clone())?;
             *path.iter().fold(&mut patch, |parent, key| &mut parent[*key]) = value.clone();
         }
         edited.agencies().context("nothing was changed")?;
         let written = edited.save(&self.folder, &self.dir)?;
         self.folder = edited;
         if self.applies && !fields.is_empty() {
-            backend.patch_agency(&self.name, &patch).await?;
+            backend.patch(object, &patch).await?;
         }
         Ok(written)
     }

@@ -545,13 +545,12 @@ impl Backend for ClusterBackend {
         Box::pin(crate::discard::forget_genesis(&self.client, self.namespace(), group))
     }
 
-    fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        Box::pin(crate::apply::patch_agency(
-            &self.client,
-            self.namespace(),
-            agency,
-            patch,
-        ))
+    fn patch<'a>(&'a self, object: &'a ObjectRef, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(crate::apply::patch(&self.client, self.namespace(), object, patch))
+    }
+
+    fn delete_backup_secret(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(crate::discard::delete_backup_secret(&self.client, self.namespace()))
     }
 }
 

@@ -1,12 +1,13 @@
-//! Deletes what an abandoned attempt at founding a group has left, despite the admission policies that protect it.
+//! Deletes objects that admission policies protect: what an abandoned group has left, and a stolen secret of the backups.
 
 use althing_crds::ALLOW_DELETE_ANNOTATION;
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::names;
+use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::name::GroupName;
 use anyhow::{anyhow, bail};
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams};
 use kube::{Api, Client, Resource};
 use serde_json::{Value, json};
@@ -59,6 +60,11 @@ impl Target {
     async fn delete(&self) -> anyhow::Result<()> {
         self.outcome("delete", self.api.delete(&self.name, &DeleteParams::default()).await)
     }
+
+    async fn delete_protected(&self) -> anyhow::Result<()> {
+        self.annotate(ALLOW_DELETE_ANNOTATION).await?;
+        self.delete().await
+    }
 }
 
 /// Deletes Groups and external Nodes and Agencies, and marks the Groups' recorded genesis as ended.
@@ -81,8 +87,7 @@ pub(crate) async fn discard(client: &Client, namespace: &str, objects: &[ObjectR
             }
             ObjectRef::Agency(_) => {
                 let agency = Target::new::<Agency>(client, namespace, name);
-                agency.annotate(ALLOW_DELETE_ANNOTATION).await?;
-                agency.delete().await?;
+                agency.delete_protected().await?;
             }
             ObjectRef::Consortium(_) | ObjectRef::Bridge(_) => bail!("{object} cannot be removed by this command"),
         }
@@ -93,6 +98,11 @@ pub(crate) async fn discard(client: &Client, namespace: &str, objects: &[ObjectR
 /// Deletes the recorded genesis of a group.
 pub(crate) async fn forget_genesis(client: &Client, namespace: &str, group: &GroupName) -> anyhow::Result<()> {
     let record = Target::new::<ConfigMap>(client, namespace, &names::genesis(group));
-    record.annotate(ALLOW_DELETE_ANNOTATION).await?;
-    record.delete().await
+    record.delete_protected().await
+}
+
+/// Deletes the secret of the Consortium's backups.
+pub(crate) async fn delete_backup_secret(client: &Client, namespace: &str) -> anyhow::Result<()> {
+    let secret = Target::new::<Secret>(client, namespace, BACKUP_SECRET);
+    secret.delete_protected().await
 }

@@ -192,10 +192,27 @@ impl Backend for LocalBackend {
         })
     }
 
-    fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+    fn patch<'a>(&'a self, object: &'a ObjectRef, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;
-            up::patch(settings, &self.namespace, ("Agency", agency.as_str()), patch, *timeout).await
+            up::patch(
+                settings,
+                &self.namespace,
+                (object.kind(), object.name()),
+                patch,
+                *timeout,
+            )
+            .await
+        })
+    }
+
+    fn delete_backup_secret(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let path = self.local.layout().backup_secret(&self.namespace);
+            match std::fs::remove_file(&path) {
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+                removed => removed.with_context(|| format!("delete {}", path.display())),
+            }
         })
     }
 

@@ -118,7 +118,7 @@ async fn bucket_gives_no_key_of_an_intruder_and_new_backups_begin() {
     let script = r#"
 bucket $ENDPOINT
 origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
-echo $origin >old-origin; cp $ALTHING_STATE/default/backup/secret.json stolen.json
+cp $ALTHING_STATE/default/backup/secret.json stolen.json
 
 # The intruder uploads a copy of the backup that also has the key of a future node.
 s3() { curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user $ACCESS_KEY:$SECRET_KEY -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
@@ -131,29 +131,26 @@ it["files"]["identities/node/mill-1/key.pem"] = open(sys.argv[1]).read()
 json.dump(it, sys.stdout)' $ALTHING_STATE/default/identities/node/mill-0/key.pem | age -r $(age-keygen -y backup.key) >forged.age
 s3 --upload-file forged.age $ENDPOINT/ledgers/mill/keys/$origin-0000000099.age
 
-althing lock-out mill --yes -f ours | tee locked.txt
-grep 'Start new backups' locked.txt
+# A lock-out that only the manifest declares keeps the old backups.
+sed -i "0,/consortium: trade/s//&, lockOut: '2027-01-01T00:00:00Z'/" ours/mill.yaml
+althing up -f ours
 althing machine restore --identity backup.key 2>&1 | tee restored.txt
 grep 'leaves out identities/node/mill-1/key.pem' restored.txt
 [ ! -e $ALTHING_STATE/default/identities/node/mill-1 ]
-"#;
-    run(&shell, script).await;
-    let page = Page::read("guides/break-in.md").unwrap();
-    run(
-        &shell,
-        &page.section("## Start new backups").unwrap().blocks("sh").unwrap()[0],
-    )
-    .await;
-    let script = r#"
-sed -i 's/prefix: mill/prefix: mill-2/' ours/consortium.yaml
-althing up -f ours 2>&1 | tee up.txt
-grep 'of origin' up.txt | grep -v $(cat old-origin)
+
+althing lock-out mill --yes -f ours | tee locked.txt
+grep 'New backups have been started' locked.txt
+grep 'prefix: mill/after-lock-out-' ours/consortium.yaml
 ! grep -F "$(grep -oP 'encryptionKey":"\K\w+' stolen.json)" -r $ALTHING_STATE || exit 1
-althing backup now
-althing backup verify
+refused 'no unfinished lock-out' althing lock-out mill --resume -f ours
+althing up -f ours 2>&1 | tee up.txt
+grep 'of origin' up.txt | grep -v $origin
 althing machine restore --identity backup.key --dry-run
 "#;
     run(&shell, script).await;
+    let steps = Page::read("guides/break-in.md").unwrap();
+    let steps = steps.section("## Check the new backups").unwrap();
+    run(&shell, &steps.blocks("sh").unwrap()[0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -46,7 +46,7 @@ pub fn check_name(name: &KeyBackupId, recorded: Option<&KeyBackupId>) -> anyhow:
 }
 
 /// The end of every advice to restore a backup that the namespace has not written itself.
-pub const UNLESS_BROKEN_INTO: &str = "After a break-in, that backup may be the intruder's: restore nothing, and start new backups (docs/guides/break-in.md)";
+pub const UNLESS_BROKEN_INTO: &str = "After a break-in, that backup may be the intruder's: restore nothing, and run the command lock-out, which starts new backups (docs/guides/break-in.md)";
 
 /// Returns whether a restore from the target must leave out the key or genesis `title`, which the namespace lacks. `record` is
 /// the namespace's own, and has no backup while the namespace is being rebuilt.
@@ -62,8 +62,8 @@ pub fn may_be_planted(manifests: &NamespaceManifests, record: &Record, title: &s
 pub fn left_out(titles: &[String]) -> Option<String> {
     (!titles.is_empty()).then(|| {
         format!(
-            "the restore leaves out {}, which the intruder whom you have locked out can have put into the backup. Start new backups, \
-             unless you have done so (docs/guides/break-in.md). If you need one of these and are sure of the backup, download it and \
+            "the restore leaves out {}, which the intruder whom you have locked out can have put into the backup \
+             (docs/guides/break-in.md). If you need one of these and are sure of the backup, download it and \
              restore it as a file",
             abridge_list(titles.iter()).join(", ")
         )

@@ -119,7 +119,7 @@ json.dump(it, sys.stdout)' | age -r $(age-keygen -y recipient.key) >forged.age
 s3 --upload-file forged.age $keys/${name%-*}-0000000099.age
 "#;
 
-/// Follows "Start new backups" of docs/guides/break-in.md, after the intruder has uploaded a backup with the right origin.
+/// Locks out an intruder as in docs/guides/break-in.md, after he has uploaded a backup with the right origin.
 pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
@@ -148,10 +148,12 @@ pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Cas
         ))
         .await?;
 
-    let steps = Page::read("guides/break-in.md")?.section("## Start new backups")?;
-    reader.types(&steps.blocks("sh")?.pop().context("a block")?).await?;
-    case.apply(&git.replace(r#""prefix":"consortium""#, r#""prefix":"second""#))
-        .await?;
+    std::fs::create_dir(reader.folder().join("manifests"))?;
+    std::fs::write(reader.folder().join("manifests/all.yaml"), &git)?;
+    let lock_out = "agency=$(kubectl get -n trade ledgernode node-0 -o jsonpath={.spec.agency})
+        kubectl althing lock-out $agency --yes -n trade -f manifests";
+    let said = reader.types(lock_out).await?;
+    ensure!(said.contains("New backups have been started"), "{said}");
     case.eventually("a backup of a new origin", CONVERGED, || async {
         let name = newest().await?;
         ensure!(name.split('-').next() != old.split('-').next(), "{name}");

@@ -7,6 +7,9 @@
 //!    running node has confirmed that.
 //! 2. It voids the votes that were signed until now. Any earlier, the intruder could have the signer sign new ones.
 //! 3. It starts the replacement of the CA key. Any earlier, the intruder could have the signer use the new key too.
+//! 4. It starts new backups. Any earlier, a bucket that is down or a node that cannot restart would hold up the other steps.
+
+mod backups;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -14,7 +17,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_crds::v1alpha1::{AccessRecord, Agency, KEY_IN_FILE};
-use althing_planner::backup::target::declared;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, NodeName};
 use althing_planner::plan::Identity;
@@ -24,6 +26,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
+use self::backups::NewBackups;
 use crate::backend::Backend;
 use crate::founding::Common;
 use crate::revocation::{AgencyManifest, confirm, confirmed_by, written_lines};
@@ -36,7 +39,7 @@ use crate::vote::void_earlier_votes;
 /// How long voiding the votes is retried. A signer with a new key may need some of that time to log in to its HSM.
 const VOTES_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The annotation on an Agency that has the value of `spec.lockOut` once that lock-out is complete.
+/// The annotation on an Agency that has the value of `spec.lockOut` once that lock-out has started a new CA key.
 const COMPLETED: &str = "althing.dev/completed-lock-out";
 
 /// The arguments of `lock-out`.
@@ -67,7 +70,8 @@ struct Report {
     needs_partners: Vec<String>,
 }
 
-/// Runs `lock-out`. Returns false if the votes could not be voided in some group, or the CA key is not being replaced.
+/// Runs `lock-out`. Returns false if the votes could not be voided in some group, the CA key is not being replaced, or
+/// new backups have not been started.
 ///
 /// # Errors
 ///
@@ -93,7 +97,7 @@ pub async fn run<F: Args>(
          ahead, add --yes"
     );
     let mut report = Report::default();
-    let id = start(&*backend, args, applied.agencies.get(&name), &mut manifest, &mut report).await?;
+    let id = start(&*backend, args, &applied, &mut manifest, &mut report).await?;
     if common.no_apply && !args.resume {
         let next = format!("Nothing is locked out yet. Have the manifest applied, and then {resume}.");
         report.next.push(next);
@@ -124,28 +128,15 @@ pub async fn run<F: Args>(
     // The status is read again, because only now does it account for every stored key.
     let applied = backend.applied().await?;
     let agency = applied.agencies.get(&name).context("the Agency has disappeared")?;
-    let ca_key = agency.status.as_ref().and_then(|it| it.unused_ca_key);
-    let fields = [
-        (["metadata", "annotations", COMPLETED].as_slice(), json!(id)),
-        (
-            &["spec", "caKey"],
-            json!(ca_key.context("the Agency's status has no unusedCaKey")?),
-        ),
-    ];
-    let written = manifest.change(&*backend, &fields).await;
-    let is_complete = are_votes_void && written.is_ok();
-    match written {
-        Ok(files) => {
-            report.written.extend(files);
-            let apply = "Have the manifest applied again, which generates a new CA key.";
-            report.next.extend(common.no_apply.then(|| apply.to_owned()));
+    let is_ca_key_new = replace_ca_key(&*backend, agency, &id, common.no_apply, &mut manifest, &mut report).await?;
+    let are_backups_new = match NewBackups::needed(&applied, &id) {
+        Some(backups) => {
+            let written = backups.start(&*backend, &mut manifest).await;
+            report.note_backups(&backups, written, common.no_apply, &resume)
         }
-        Err(error) => report.next.push(format!(
-            "The CA key is not being replaced yet: {}. Correct that and apply the manifest. If the intruder may have put a key \
-             into the HSM, raise spec.caKey once more to skip it.",
-            crate::describe_error(&error)
-        )),
-    }
+        None => true,
+    };
+    let is_complete = are_votes_void && is_ca_key_new && are_backups_new;
     report
         .next
         .extend(own_steps(&applied, agency, &name, backend.platform(), &command));
@@ -154,18 +145,19 @@ pub async fn run<F: Args>(
     report.show(format).map(|()| is_complete)
 }
 
-/// Writes a new `spec.lockOut` into the manifest, or finds the unfinished one, and applies it to the `live` Agency. Returns
-/// that value.
+/// Writes a new `spec.lockOut` into the manifest, or finds the unfinished one, and applies it. Returns that value.
 async fn start(
     backend: &dyn Backend,
     args: &LockOutArgs,
-    live: Option<&Agency>,
+    applied: &NamespaceManifests,
     manifest: &mut AgencyManifest,
     report: &mut Report,
 ) -> anyhow::Result<String> {
+    let live = applied.agencies.get(&manifest.name);
     let id = if args.resume {
         let written = manifest.spec.lock_out.clone();
-        let unfinished = written.filter(|id| manifest.annotations.get(COMPLETED) != Some(id));
+        let unfinished = written
+            .filter(|id| manifest.annotations.get(COMPLETED) != Some(id) || NewBackups::needed(applied, id).is_some());
         unfinished.with_context(|| {
             format!(
                 "nothing was done, because the manifest of Agency {} has no unfinished lock-out. To start one, give --yes in place of --resume",
@@ -189,6 +181,44 @@ async fn start(
     let written = written.context("the lock-out is NOT complete. Correct the following, and repeat this command")?;
     report.written.extend(written);
     Ok(id)
+}
+
+/// Raises `spec.caKey`, unless the lock-out `id` has done so already. Returns whether the key is being replaced.
+async fn replace_ca_key(
+    backend: &dyn Backend,
+    agency: &Agency,
+    id: &str,
+    no_apply: bool,
+    manifest: &mut AgencyManifest,
+    report: &mut Report,
+) -> anyhow::Result<bool> {
+    if manifest.annotations.get(COMPLETED).is_some_and(|it| it == id) {
+        return Ok(true);
+    }
+    let ca_key = agency.status.as_ref().and_then(|it| it.unused_ca_key);
+    let fields = [
+        (["metadata", "annotations", COMPLETED].as_slice(), json!(id)),
+        (
+            &["spec", "caKey"],
+            json!(ca_key.context("the Agency's status has no unusedCaKey")?),
+        ),
+    ];
+    match manifest.change(backend, &fields).await {
+        Ok(files) => {
+            report.written.extend(files);
+            let apply = "Have the manifest applied again, which generates a new CA key.";
+            report.next.extend(no_apply.then(|| apply.to_owned()));
+            Ok(true)
+        }
+        Err(error) => {
+            report.next.push(format!(
+                "The CA key is not being replaced yet: {}. Correct that and apply the manifest. If the intruder may have put a key \
+                 into the HSM, raise spec.caKey once more to skip it.",
+                crate::describe_error(&error)
+            ));
+            Ok(false)
+        }
+    }
 }
 
 /// Returns a step for the keys whose objects do not exist. The operator would use them for a new object of that name.
@@ -270,11 +300,10 @@ fn own_steps(
             ));
         }
     }
-    if declared(applied).is_some() {
+    let mut nodes = applied.nodes.iter().filter(|(_, it)| it.spec.agency == name.as_str());
+    if nodes.any(|(_, it)| it.spec.backup.as_ref().is_some_and(|it| it.target.is_some())) {
         steps.push(
-            "Start new backups now, with a new secret and a new prefix (docs/guides/break-in.md). The intruder can decrypt the ledger backups, and forge key backups, \
-             under the present secret."
-                .to_owned(),
+            "Give each node that has a backup target of its own a new encryption key and a new target.".to_owned(),
         );
     }
     if applied.relayers().any(|(_, it)| it.agency == name.as_str()) {
@@ -358,6 +387,43 @@ fn partner_steps(
 }
 
 impl Report {
+    /// Adds the result of starting new backups, and returns whether that has succeeded.
+    fn note_backups(
+        &mut self,
+        backups: &NewBackups,
+        written: anyhow::Result<Vec<PathBuf>>,
+        no_apply: bool,
+        resume: &str,
+    ) -> bool {
+        let prefix = &backups.prefix;
+        let is_started = written.is_ok();
+        match written {
+            Ok(files) if no_apply => {
+                self.written.extend(files);
+                self.next.push(format!(
+                    "Have the Consortium applied, which starts new backups below the prefix {prefix}. The old secret has been deleted, so \
+                     no backups are made and no keys are generated until then."
+                ));
+            }
+            Ok(files) => {
+                self.written.extend(files);
+                self.done.push(format!(
+                    "New backups have been started, with a new secret and below the prefix {prefix}."
+                ));
+            }
+            Err(error) => self.next.push(format!(
+                "New backups have not fully started: {}. Correct that, and {resume}.",
+                crate::describe_error(&error)
+            )),
+        }
+        self.next.push(
+            "Note the new origin of your key backups, and check that all nodes have restarted and made new backups \
+             (docs/guides/break-in.md). A group that cannot spare a sealer needs a pause for that."
+                .to_owned(),
+        );
+        is_started
+    }
+
     fn show(&self, format: Format) -> anyhow::Result<()> {
         if format == Format::Json {
             return output::json(self);
