@@ -133,7 +133,7 @@ s3 --upload-file forged.age $ENDPOINT/ledgers/mill/keys/$origin-0000000099.age
 
 # A lock-out that only the manifest declares keeps the old backups.
 sed -i "0,/consortium: trade/s//&, lockOut: '2027-01-01T00:00:00Z'/" ours/mill.yaml
-althing up -f ours
+refused 'holds a newer key backup' althing up -f ours
 althing machine restore --identity backup.key 2>&1 | tee restored.txt
 grep 'leaves out identities/node/mill-1/key.pem' restored.txt
 [ ! -e $ALTHING_STATE/default/identities/node/mill-1 ]
