@@ -3,6 +3,8 @@
 //! That machine is the host, which pods reach through their gateway. It cannot resolve the names of the cluster's nodes, so
 //! those open the connections.
 
+use std::path::Path;
+
 use althing_e2e::cluster::Case;
 use althing_e2e::{MACHINE_FUNCTIONS, Member, Rpc, Shell, binary};
 use anyhow::ensure;
@@ -74,20 +76,24 @@ impl Mill {
     /// Inflicts the fault, and does what a person or a service manager would do afterwards.
     pub(super) async fn strike(&self, fault: MillFault) -> anyhow::Result<()> {
         let node = self.node()?;
+        let namespace = self.shell.namespace_of(COMPANY);
         if let MillFault::NodeKilled = fault {
-            return node.kill().await;
+            // `Member::kill` would suspend the supervisor.
+            return self.kill(&namespace.join(format!("processes/{NODE}.json"))).await;
         }
-        let record = self.shell.namespace_of(COMPANY).with_file_name("supervisor.json");
-        let kill = format!(
-            "dead=$(pid_in '{}'); kill -KILL $dead; eventually '! runs $dead'",
-            record.display()
-        );
-        self.run(&kill).await?;
+        self.kill(&namespace.with_file_name("supervisor.json")).await?;
         node.kill().await?;
         if let MillFault::DiskWiped = fault {
             node.lose_disk()?;
         }
         self.run("mill up -f ours").await.map(drop)
+    }
+
+    /// Kills the process that the file `record` names, and waits until it is gone.
+    async fn kill(&self, record: &Path) -> anyhow::Result<()> {
+        let record = record.display();
+        let script = format!("dead=$(pid_in '{record}'); kill -KILL $dead; eventually '! runs $dead'");
+        self.run(&script).await.map(drop)
     }
 
     /// Waits until the node is ready, so that the group can spare another sealer.
