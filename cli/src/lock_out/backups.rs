@@ -14,8 +14,10 @@ use serde_json::json;
 use crate::backend::Backend;
 use crate::revocation::AgencyManifest;
 
-/// The beginning of the folder's name, which continues with the digits of `spec.lockOut`.
+/// The beginning of the folder's name, which continues with the time in `spec.lockOut`.
 const FOLDER: &str = "after-lock-out-";
+/// The number of digits of a date and a time in whole seconds.
+const TIME_DIGITS: usize = 14;
 
 /// The change of the Consortium that starts new backups.
 pub(super) struct NewBackups {
@@ -64,7 +66,7 @@ impl NewBackups {
 
 /// Returns the prefix for the lock-out `id`. Its folder replaces that of an earlier lock-out.
 fn new_prefix(old: &str, id: &str) -> String {
-    let digits: String = id.chars().filter(char::is_ascii_digit).collect();
+    let digits: String = id.chars().filter(char::is_ascii_digit).take(TIME_DIGITS).collect();
     let folder = format!("{FOLDER}{digits}");
     let kept = old.split('/').filter(|it| !it.is_empty() && !it.starts_with(FOLDER));
     Vec::from_iter(kept.chain([folder.as_str()])).join("/")
@@ -76,9 +78,9 @@ mod tests {
 
     #[test]
     fn each_lock_out_has_one_folder_below_the_original_prefix() {
-        let first = new_prefix("ledger/trade", "2027-01-02T03:04:05Z");
+        let first = new_prefix("ledger/trade", "2027-01-02T03:04:05.678Z");
         assert_eq!(first, "ledger/trade/after-lock-out-20270102030405");
-        assert_eq!(new_prefix(&first, "2027-01-02T03:04:05Z"), first);
+        assert_eq!(new_prefix(&first, "2027-01-02T03:04:05.678Z"), first);
         assert_eq!(new_prefix(&first, "2028"), "ledger/trade/after-lock-out-2028");
         assert_eq!(new_prefix("", "2028"), "after-lock-out-2028");
     }
