@@ -565,7 +565,7 @@ fn describe(invitation: &Invitation) -> String {
         ("join", format!(" as {}", invitation.role.with_article()))
     };
     format!(
-        "{from} invites {to} to {verb} {} of {} (chain id {}, {:?} edition){role}, until {expires}.",
+        "{from} invites {to} to {verb} {} of {} (a consortium with chainId {}, {:?} edition){role}, until {expires}.",
         terms.group, terms.consortium, terms.chain_id, terms.cryptography
     )
 }

@@ -6,7 +6,8 @@ use althing_governance::{Change, ChangeRequest, Governance, Proposal, ProposalId
 use althing_planner::governance::tolerance::ToleranceChange;
 use althing_planner::governance::{
     self, AwaitedSealer, ChainView, Decision, Directory, Effect, Entry, Stage, TitleError, UnverifiedKey, Votable,
-    adopt, awaited_sealers, check_title, entries, partial_members, replacement, role_text, unsafe_steps, votable,
+    adopt, awaited_sealers, cannot_vote_from_outside, check_title, entries, partial_members, replacement, role_text,
+    unsafe_steps, votable,
 };
 use althing_planner::name::{AgencyName, GroupName};
 use althing_types::{Address, GroupId};
@@ -164,14 +165,32 @@ impl<'a> Review<'a> {
             group: name.clone(),
             why: why.to_string(),
         });
-        Some(Self {
+        let mut review = Self {
             status,
             group,
             name,
             chain: group.chain.as_ref()?,
             entries,
             gaps: gaps.collect(),
-        })
+        };
+        if review.has_seat_but_no_member() {
+            review.gaps.push(Gap::Outside {
+                group: name.clone(),
+                why: cannot_vote_from_outside(review.chain.now.height),
+            });
+        }
+        Some(review)
+    }
+
+    /// Returns whether an agency of the namespace has a seat, and none of the namespace's running nodes is a member.
+    fn has_seat_but_no_member(&self) -> bool {
+        let index = &self.status.index;
+        let mut accounts = index.own.iter().filter_map(|agency| index.accounts.get(agency));
+        let hosts = self.status.hosts(self.group.id).map(|(_, member)| member);
+        let mut running = hosts.filter(|member| member.height.is_some()).peekable();
+        accounts.any(|account| self.state().seats().contains_key(account))
+            && running.peek().is_some()
+            && running.all(|member| member.is_outside())
     }
 
     pub(crate) const fn state(&self) -> &'a Governance {
@@ -193,6 +212,15 @@ impl<'a> Review<'a> {
         // The ledger of an agency that has left is out of date, so what is open in it may have passed long ago.
         if self.has_left() {
             open.retain(|it| it.is_declared);
+        }
+        // The same goes for an agency whose only node is new. It can still request roles for its nodes.
+        if self.has_seat_but_no_member() {
+            let own = &self.status.index.own;
+            let is_request = |request: &ChangeRequest| match request {
+                ChangeRequest::Role(node, _) => self.status.owners.of_node(node).is_some_and(|it| own.contains(it)),
+                _ => false,
+            };
+            open.retain(|it| it.is_declared && it.proposal.requests().all(is_request));
         }
         let mut all: Vec<_> = open.iter().map(|it| self.approval(it)).collect();
         let mut latest = BTreeMap::new();
@@ -258,7 +286,8 @@ impl<'a> Review<'a> {
         let mut missing: Vec<_> = missing.map(|account| names.agency(account)).collect();
         missing.sort();
         let own = index.accounts.iter();
-        let own = own.filter(|(agency, account)| index.own.contains(*agency) && state.may_decide(account));
+        let can_vote = !self.has_seat_but_no_member();
+        let own = own.filter(|(agency, account)| can_vote && index.own.contains(*agency) && state.may_decide(account));
         let (may_withdraw, may_vote): (Vec<_>, Vec<_>) = own.partition(|(_, account)| has_voted(account));
         let unverified = requests
             .iter()

@@ -89,7 +89,8 @@ impl NamespaceStatus {
         let approvals = reviews.iter().flat_map(Review::approvals).collect();
         let gaps: Vec<_> = reviews.into_iter().flat_map(|review| review.gaps).collect();
         self.approvals = approvals;
-        self.gaps.retain(|gap| !matches!(gap, Gap::Entry { .. }));
+        self.gaps
+            .retain(|gap| !matches!(gap, Gap::Entry { .. } | Gap::Outside { .. }));
         self.gaps.extend(gaps);
     }
 

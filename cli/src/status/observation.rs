@@ -148,6 +148,9 @@ pub enum Gap {
     /// An entry in a Group's `spec.agreed` refers to something unknown, such as a node without a nodeID.
     #[error("group {group}: {why}")]
     Entry { group: GroupName, why: String },
+    /// An agency has a seat in a group, but none of its running nodes is a member, so what they know may be out of date.
+    #[error("group {group}: {why}")]
+    Outside { group: GroupName, why: String },
     /// At least one node runs the group, but none supplied its governance state.
     #[error("the state of group {group} cannot be read: {why}")]
     Chain { group: GroupId, why: String },

@@ -289,7 +289,10 @@ fn failed_queries(statuses: &[NamespaceStatus]) -> Vec<String> {
         .map(|(cause, nodes)| format!("{}: {cause}", nodes.join(", ")));
     let gaps = statuses.iter().flat_map(|it| &it.gaps);
     nodes
-        .chain(gaps.filter(|it| matches!(it, Gap::Other(_))).map(Gap::to_string))
+        .chain(
+            gaps.filter(|it| matches!(it, Gap::Other(_) | Gap::Outside { .. }))
+                .map(Gap::to_string),
+        )
         .collect()
 }
 

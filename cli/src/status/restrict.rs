@@ -153,7 +153,7 @@ impl Visible<'_> {
     fn has_gap(&self, gap: &Gap) -> bool {
         match gap {
             Gap::Chain { group, .. } => self.ids.contains(group),
-            Gap::Entry { group, .. } => self.names.contains(group.as_str()),
+            Gap::Entry { group, .. } | Gap::Outside { group, .. } => self.names.contains(group.as_str()),
             Gap::PortForward | Gap::CertificateSecrets => true,
             Gap::GovernanceKey { .. } | Gap::Manifests(_) | Gap::Other(_) => false,
         }

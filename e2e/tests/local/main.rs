@@ -56,6 +56,7 @@ mod protocols;
 mod readme;
 mod recovery;
 mod releases;
+mod replaced_sealer;
 mod room;
 mod rotation;
 mod sdk;

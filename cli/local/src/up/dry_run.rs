@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{DryRun, LocalSettings, LocalView};
+use althing_planner::governance::REFUSED;
 use althing_planner::governance::{Call, Stage};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus};
 use althing_planner::plan::{NamespacePlan, Step};
@@ -61,7 +62,7 @@ pub(super) async fn run(settings: &LocalSettings, declaration: &Declaration, for
     // Most objects wait only for the actions above.
     remaining
         .undecided
-        .retain(|(_, message)| message.contains("is not known yet"));
+        .retain(|(_, message)| message.contains("is not known yet") || message.contains(REFUSED));
     remaining.waiting.retain(|(_, message)| message.starts_with("spec."));
     let is_accepted = super::report(declaration, &remaining, true);
     match format {

@@ -208,6 +208,14 @@ pub(crate) fn gap(cx: &Context, gap: &Gap) -> Markup {
             ),
             None,
         ),
+        Gap::Outside { group, .. } => (
+            t!(
+                cx,
+                "None of your running nodes is a member of {group}",
+                "本方正在运行的节点都不是 {group} 的成员"
+            ),
+            None,
+        ),
         Gap::Chain { group, .. } => (
             t!(
                 cx,

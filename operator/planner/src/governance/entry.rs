@@ -78,7 +78,7 @@ pub enum Unresolved {
     ChangeNumber { field: String, found: i64 },
     #[error("{field}: {error}")]
     Syntax { field: String, error: ChangeSyntaxError },
-    #[error("{field}: the proposal has no changes; delete it")]
+    #[error("{field}: the proposal has no changes, or only those of deleted Nodes and Agencies; delete it")]
     Empty { field: String },
 }
 

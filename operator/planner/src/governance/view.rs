@@ -84,6 +84,24 @@ pub fn sources(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> Vec<
     reported.into_iter().rev().map(|(_, _, node)| node).collect()
 }
 
+/// Returns whether local nodes run `group`, and none of them is a member according to its own ledger. Such nodes get no blocks,
+/// so their state may be long out of date, and the members accept no transaction from them.
+pub fn is_outside(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> bool {
+    let mut roles = reports
+        .values()
+        .filter_map(|it| Some(it.groups.get(&group)?.role))
+        .peekable();
+    roles.peek().is_some() && roles.all(|it| matches!(it, Some(GroupRole::Joining | GroupRole::Removed)))
+}
+
+/// Explains why an agency with a seat cannot vote while its nodes are [outside](is_outside) the group, at this `height`.
+pub fn cannot_vote_from_outside(height: u64) -> String {
+    format!(
+        "none of your running nodes is a member, so you cannot vote, and you know the group only up to block {height}. Declare your new \
+         node an Observer in spec.agreed.members, and ask the other members to vote for that; their command approvals lists your request"
+    )
+}
+
 /// Stores `reported` as the state of `group`, unless `views` already has a state from the same or a later block.
 ///
 /// This believes any node, so it suits only nodes on one machine, which can read each other's keys anyway.

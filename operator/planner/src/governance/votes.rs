@@ -29,6 +29,9 @@ use crate::transaction::ChainTarget;
 /// The length to which the reason of a change is cut, so that it fits the Group's status.
 const REASON_CHARS_MAX: usize = 1_000;
 
+/// The words that precede the reason, in a difference about a proposal for which no local agency will vote.
+pub const REFUSED: &str = "the proposal is refused: ";
+
 /// A local agency on whose behalf the operator can send governance transactions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Voter {
@@ -114,7 +117,7 @@ fn unsafe_swap(chain: &ChainView, proposal: &Proposal, directory: Directory<'_>)
         })?;
         Some(format!(
             "the new sealer of {agency} would be added before {old} is removed, and in between {agency} alone could stop the group for good; \
-             remove {old} in one proposal, and then add its successor in another"
+             remove {old} in one proposal, and declare its successor a Sealer only after that has passed"
         ))
     })
 }
@@ -312,8 +315,10 @@ impl<'a> Comparison<'a> {
             }
             Progress::Outdated(entry) => {
                 let why = format!(
-                    "the entry's change number {} is outdated, because that change has been made; to vote for this value, set change to {}",
+                    "the entry's change number {} is outdated, because that change has been made. To agree with the chain, give the \
+                     entry the chain's value and change {}. Only to vote against the chain's value, set change to {}",
                     entry.number,
+                    next_number(entry) - 1,
                     next_number(entry)
                 );
                 (Stage::StaleManifest, why)
@@ -451,7 +456,12 @@ impl<'a> Comparison<'a> {
         };
         let votes = self.state().weight_for(&id);
         let needed = self.state().required_weight();
-        self.record_difference(vote, &format!("{votes} of {needed} votes; {why}"));
+        let difference = if stage == Stage::Refused {
+            format!("{REFUSED}{why}")
+        } else {
+            format!("{votes} of {needed} votes; {why}")
+        };
+        self.record_difference(vote, &difference);
         self.record(proposal, stage, Some(why));
     }
 

@@ -239,15 +239,15 @@ catalogue! {
     }
     ChainDiffers: Warning, Plan {
         headline: "a change in its manifest has not taken effect on the chain", "链上状态与清单不一致";
-        remedy: "cast your vote if it is missing ({program} vote), or wait for the other votes and for whatever else the \
-            message names; if the message says that an entry's change number is wrong, correct it in the manifest",
-            "请补上本方缺少的投票，或等待其他机构投票；过时或超前的变更序号须予以修正。";
+        remedy: "if the message asks for a change of the manifest, make that change; otherwise cast your vote if it is missing \
+            ({program} vote), or wait for the other votes and for whatever else the message names",
+            "若提示要求修改清单，请照此修改；否则请补上本方缺少的投票，或等待其他机构投票。";
     }
     PermissionDiffers: Warning, Plan {
         headline: "a permission in its manifest is not in force on the chain", "已声明的权限尚未生效";
-        remedy: "cast your vote if it is missing ({program} vote), or wait for the other votes and for whatever else the \
-            message names; if the message says that an entry's change number is wrong, correct it in the manifest",
-            "请补上本方缺少的投票，或等待其他机构投票；过时或超前的变更序号须予以修正。";
+        remedy: "if the message asks for a change of the manifest, make that change; otherwise cast your vote if it is missing \
+            ({program} vote), or wait for the other votes and for whatever else the message names",
+            "若提示要求修改清单，请照此修改；否则请补上本方缺少的投票，或等待其他机构投票。";
     }
     RecoveryMissing: Problem, Plan {
         headline: "its manifest lacks the group's recovery document", "清单中缺少群组的恢复文档";

@@ -7,7 +7,8 @@ use althing_crds::v1alpha1::Approval;
 
 use super::outcomes::Outcomes;
 use crate::governance::{
-    AgencyRequest, Directory, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries,
+    AgencyRequest, Directory, Names, VotePlan, Voter, VotingContext, cannot_vote_from_outside, is_outside, plan_votes,
+    requested_entries,
 };
 use crate::health::report::problems::Diagnosis;
 use crate::kinds::Context;
@@ -63,6 +64,16 @@ impl Outcomes {
                 live: diagnosis.liveness(chain.group).map_or(&[], |it| &it.live),
             };
             let mut plan = plan_votes(&context, view);
+            let has_seat = voters
+                .iter()
+                .any(|it| view.governance.seats().contains_key(&it.account));
+            if has_seat && is_outside(&ctx.observed.answers.reports, chain.group) {
+                let why = (!plan.differences.is_empty()).then(|| cannot_vote_from_outside(view.now.height));
+                plan = VotePlan {
+                    differences: Vec::from_iter(why),
+                    ..VotePlan::default()
+                };
+            }
             // A group refuses all votes until its snapshot is loaded.
             let share = if diagnosis.is_loading(chain.group) { 0 } else { share };
             plan.transactions.truncate(share);

@@ -1,4 +1,4 @@
-//! Signs the requests of a local agency to a group in which it has no committee seat.
+//! Signs the requests of a local agency to a group in which it has no committee seat, or no running node that is a member.
 //!
 //! Such an agency cannot vote. It can request roles for its nodes or a seat for itself, and the agencies with a seat
 //! vote on that (spec/governance.md 1).
@@ -8,7 +8,7 @@ use althing_governance::Governance;
 
 use super::{Signatures, Signer};
 use crate::exchange::attestation::{AttestationPlanner, Statement, requests_text};
-use crate::governance::Entry;
+use crate::governance::{Entry, is_outside};
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
 use crate::kinds::group::PlannedGroup;
@@ -32,7 +32,8 @@ pub(super) fn sign(
     else {
         return;
     };
-    if is_seated(ctx, agency, group, chain) {
+    let is_outside = is_outside(&ctx.observed.answers.reports, group.genesis.genesis.group_id);
+    if is_seated(ctx, agency, group, chain) && !is_outside {
         return;
     }
     let (members, seat) = open_requests(ctx, agency, agreed, &group.entries, chain);
@@ -58,7 +59,7 @@ pub(super) fn sign(
     }
 }
 
-/// Returns whether the agency can vote in the group, according to the chain's state or, if that is unknown, the
+/// Returns whether the agency has a seat in the group, according to the chain's state or, if that is unknown, the
 /// genesis. Without a committee every account can vote.
 fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &PlannedGroup, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
