@@ -174,6 +174,12 @@ pub trait Backend: Send + Sync {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 
+    /// Returns the [folder of the lock-out](althing_types::backup::lock_out_folder) for which the secret of the Consortium's
+    /// backups was generated. Returns `None` if there is no secret.
+    fn lock_out_of_backup_secret(&self) -> Pending<'_, Option<String>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// Deletes the secret of the Consortium's backups, if it exists. The operator generates another once the target is empty.
     fn delete_backup_secret(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })

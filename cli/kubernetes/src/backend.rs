@@ -14,6 +14,7 @@ use althing_cli::status::{Gap, NamespaceStatus, Observation, Platform, Unreachab
 use althing_client::http::Connection;
 use althing_operator::node_client::{AdminCredentials, tls_over};
 use althing_operator::{names, secrets};
+use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::backup::target;
 use althing_planner::exchange::bundle_gossip::manifests_of;
 use althing_planner::group_id;
@@ -22,6 +23,7 @@ use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{Identity, Ports, console};
+use althing_types::backup::{KEY_FILE, lock_out_folder};
 use althing_types::genesis::parse_canonical;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, OVER_RATE, UNAUTHORIZED};
 use althing_types::{B256, Genesis};
@@ -547,6 +549,16 @@ impl Backend for ClusterBackend {
 
     fn patch<'a>(&'a self, object: &'a ObjectRef, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(crate::apply::patch(&self.client, self.namespace(), object, patch))
+    }
+
+    fn lock_out_of_backup_secret(&self) -> Pending<'_, Option<String>> {
+        Box::pin(async move {
+            let found = self.api::<Secret>().get_opt(BACKUP_SECRET).await;
+            let found =
+                found.map_err(|error| anyhow!("read Secret/{BACKUP_SECRET}: {}", describe_api_error(&error)))?;
+            let key = found.map(|secret| secrets::texts(&secret).remove(KEY_FILE).unwrap_or_default());
+            Ok(key.map(|key| lock_out_folder(&key).to_owned()))
+        })
     }
 
     fn delete_backup_secret(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {

@@ -16,7 +16,7 @@ use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::Identity;
 use althing_planner::plan::Ports;
-use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
+use althing_types::backup::{KEY_FILE, SECRET_FOLDER, lock_out_folder};
 use althing_types::genesis::Genesis;
 use anyhow::{Context, bail};
 use futures::future::LocalBoxFuture;
@@ -203,6 +203,17 @@ impl Backend for LocalBackend {
                 *timeout,
             )
             .await
+        })
+    }
+
+    fn lock_out_of_backup_secret(&self) -> Pending<'_, Option<String>> {
+        Box::pin(async move {
+            let path = self.local.layout().backup_secret(&self.namespace);
+            match std::fs::read_to_string(&path) {
+                Ok(text) => Ok(Some(lock_out_folder(&text).to_owned())),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+                Err(error) => Err(error).with_context(|| format!("read {}", path.display())),
+            }
         })
     }
 

@@ -26,7 +26,6 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
-use self::backups::NewBackups;
 use crate::backend::Backend;
 use crate::founding::Common;
 use crate::revocation::{AgencyManifest, confirm, confirmed_by, written_lines};
@@ -129,13 +128,14 @@ pub async fn run<F: Args>(
     let applied = backend.applied().await?;
     let agency = applied.agencies.get(&name).context("the Agency has disappeared")?;
     let is_ca_key_new = replace_ca_key(&*backend, agency, &id, common.no_apply, &mut manifest, &mut report).await?;
-    let are_backups_new = match NewBackups::needed(&applied, &id) {
-        Some(backups) => {
-            let written = backups.start(&*backend, &mut manifest).await;
-            report.note_backups(&backups, written, common.no_apply, &resume)
-        }
-        None => true,
-    };
+    let started = backups::start(&*backend, &mut manifest, &id, &resume, &mut report).await;
+    if let Err(error) = &started {
+        report.next.push(format!(
+            "New backups have not been started: {}. Correct that, and {resume}.",
+            crate::describe_error(error)
+        ));
+    }
+    let are_backups_new = started.unwrap_or(false);
     let is_complete = are_votes_void && is_ca_key_new && are_backups_new;
     report
         .next
@@ -156,8 +156,11 @@ async fn start(
     let live = applied.agencies.get(&manifest.name);
     let id = if args.resume {
         let written = manifest.spec.lock_out.clone();
-        let unfinished = written
-            .filter(|id| manifest.annotations.get(COMPLETED) != Some(id) || NewBackups::needed(applied, id).is_some());
+        let awaits_backups = match &written {
+            Some(id) => backups::are_unfinished(backend, applied, id).await?,
+            None => false,
+        };
+        let unfinished = written.filter(|id| manifest.annotations.get(COMPLETED) != Some(id) || awaits_backups);
         unfinished.with_context(|| {
             format!(
                 "nothing was done, because the manifest of Agency {} has no unfinished lock-out. To start one, give --yes in place of --resume",
@@ -387,43 +390,6 @@ fn partner_steps(
 }
 
 impl Report {
-    /// Adds the result of starting new backups, and returns whether that has succeeded.
-    fn note_backups(
-        &mut self,
-        backups: &NewBackups,
-        written: anyhow::Result<Vec<PathBuf>>,
-        no_apply: bool,
-        resume: &str,
-    ) -> bool {
-        let prefix = &backups.prefix;
-        let is_started = written.is_ok();
-        match written {
-            Ok(files) if no_apply => {
-                self.written.extend(files);
-                self.next.push(format!(
-                    "Have the Consortium applied, which starts new backups below the prefix {prefix}. The old secret has been deleted, so \
-                     no backups are made and no keys are generated until then."
-                ));
-            }
-            Ok(files) => {
-                self.written.extend(files);
-                self.done.push(format!(
-                    "New backups have been started, with a new secret and below the prefix {prefix}."
-                ));
-            }
-            Err(error) => self.next.push(format!(
-                "New backups have not fully started: {}. Correct that, and {resume}.",
-                crate::describe_error(&error)
-            )),
-        }
-        self.next.push(
-            "Note the new origin of your key backups, and check that all nodes have restarted and made new backups \
-             (docs/guides/break-in.md). A group that cannot spare a sealer needs a pause for that."
-                .to_owned(),
-        );
-        is_started
-    }
-
     fn show(&self, format: Format) -> anyhow::Result<()> {
         if format == Format::Json {
             return output::json(self);

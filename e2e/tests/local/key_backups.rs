@@ -138,11 +138,19 @@ althing machine restore --identity backup.key 2>&1 | tee restored.txt
 grep 'leaves out identities/node/mill-1/key.pem' restored.txt
 [ ! -e $ALTHING_STATE/default/identities/node/mill-1 ]
 
+cp -r ours before
 althing lock-out mill --yes -f ours | tee locked.txt
-grep 'New backups have been started' locked.txt
+grep 'The old secret of the backups has been deleted' locked.txt
 grep 'prefix: mill/after-lock-out-' ours/consortium.yaml
-! grep -F "$(grep -oP 'encryptionKey":"\K\w+' stolen.json)" -r $ALTHING_STATE || exit 1
+eventually '! grep -F "$(grep -oP "encryptionKey.:.\K\w+" stolen.json)" -r $ALTHING_STATE'
 refused 'no unfinished lock-out' althing lock-out mill --resume -f ours
+althing up -f ours
+
+# The new secret writes nothing to the old prefix, where it would hide the old backups.
+mv ours/consortium.yaml new.yaml; cp before/consortium.yaml ours
+refused 'where a lock-out has started new backups' althing up -f ours
+refused 'apply the manifests that the lock-out has written' althing backup now --full
+mv new.yaml ours/consortium.yaml
 althing up -f ours 2>&1 | tee up.txt
 grep 'of origin' up.txt | grep -v $origin
 althing machine restore --identity backup.key --dry-run

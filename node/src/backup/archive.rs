@@ -19,7 +19,7 @@ use std::sync::Arc;
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, format};
 use althing_replica::GroupSpec;
-use althing_types::backup::{BackupConfig, KEY_FILE};
+use althing_types::backup::{BackupConfig, KEY_FILE, lock_out_folder};
 use althing_types::genesis::genesis_hash;
 use althing_types::{B256, GroupId};
 use anyhow::{Context, ensure};
@@ -155,6 +155,22 @@ pub(crate) struct SavedSnapshot {
     pub(crate) values: Range<u64>,
 }
 
+/// Fails unless `key` and `target` belong to the same lock-out. Backups under the wrong key could never be restored.
+fn check_lock_out(key: &str, target: &str) -> anyhow::Result<()> {
+    let (of_key, of_target) = (lock_out_folder(key), lock_out_folder(target));
+    ensure!(
+        of_key >= of_target,
+        "{KEY_FILE} is from before the lock-out that has started the backups in {target}, so it is not used; finish the lock-out with \
+         --resume, unless the operator is generating the new key already"
+    );
+    ensure!(
+        of_key == of_target,
+        "{KEY_FILE} belongs to the folder {of_key}, but this node has the target {target}; apply the manifests that the lock-out has \
+         written, and let the node restart"
+    );
+    Ok(())
+}
+
 type Paths = futures::stream::BoxStream<'static, object_store::Result<Path>>;
 
 /// Access to one ledger's encrypted backups in a folder or bucket. Its methods block, and must not be called from an
@@ -196,6 +212,7 @@ impl Archive {
             "{KEY_FILE} has {} bytes; accepted are {KEY_BYTES_MIN} or more random ones, as from `openssl rand -hex 32`",
             text.len()
         );
+        check_lock_out(&text, &config.target)?;
         let material = Zeroizing::new([b"althing/backup/v1", genesis.as_slice(), text.as_bytes()].concat());
         let digits = node
             .trim_start_matches("0x")

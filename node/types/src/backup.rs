@@ -42,6 +42,29 @@ pub const SECRET_FILES: &[&str] = &[
     SERVICE_ACCOUNT_FILE,
 ];
 
+/// The beginning of the name of the folder that a lock-out adds to a target's prefix. The time follows, as digits.
+pub const LOCK_OUT_FOLDER: &str = "after-lock-out-";
+
+/// Returns the lock-out's folder that a target or a generated key names, or an empty string. A later folder compares as greater.
+///
+/// A lock-out replaces the key and the target, but the two reach a node at different times. A key therefore names the folder
+/// for which it was generated, and is used only with a target that has this folder.
+///
+/// ```
+/// use althing_types::backup::lock_out_folder;
+///
+/// assert_eq!(lock_out_folder("s3://bank/trade/after-lock-out-20270102/ledgers"), "after-lock-out-20270102");
+/// assert_eq!(lock_out_folder("s3://bank/trade/ledgers"), "");
+/// ```
+pub fn lock_out_folder(text: &str) -> &str {
+    let Some(start) = text.find(LOCK_OUT_FOLDER) else {
+        return "";
+    };
+    let end = start + LOCK_OUT_FOLDER.len();
+    let digits = text[end..].bytes().take_while(u8::is_ascii_digit).count();
+    &text[start..end + digits]
+}
+
 /// The allowed range for the interval between two backups, in seconds.
 pub const INTERVALS: RangeInclusive<u64> = 1..=366 * 86_400;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::B256;
+use althing_types::backup::lock_out_folder;
 use jiff::{SignedDuration, Timestamp};
 
 use super::record::{Contents, Record, Upload};
@@ -27,6 +28,8 @@ pub struct Situation {
     pub suspect: BTreeSet<String>,
     /// The hash of `spec.backup.target`.
     pub target: B256,
+    /// The result of [`lock_out_of`].
+    pub lock_out: String,
     /// The backup that a user has named in `kubectl althing namespace supersede-backup`.
     pub supersedes: Option<String>,
     /// Whether the namespace has a restore that is not complete.
@@ -49,6 +52,8 @@ pub enum Action {
     Prepare(u32),
     /// Send the encrypted backup to the target.
     Put(Upload),
+    /// Wait until the secret and the target belong to the same lock-out. The text says how to get there.
+    AwaitLockOut(String),
     /// Wait until these objects of the last backup are restored.
     AwaitObjects(Vec<String>),
     /// Wait for a decision about the target's newer backup, which has this number.
@@ -57,11 +62,32 @@ pub enum Action {
     AwaitCompletion,
 }
 
+/// Returns the folder that a lock-out has added to the prefix in `spec.backup.target`, or an empty string.
+pub fn lock_out_of(target: &impl serde::Serialize) -> String {
+    lock_out_folder(&serde_json::json!(target).to_string()).to_owned()
+}
+
+fn describe_lock_out(of_secret: &str, of_target: &str) -> String {
+    if of_secret < of_target {
+        "no backup is written, because a lock-out has changed the prefix and has not replaced the secret yet; repeat the command \
+         lock-out with --resume"
+            .to_owned()
+    } else {
+        format!(
+            "no backup is written, because the prefix in spec.backup.target does not end with {of_secret}, where a lock-out has \
+             started new backups; apply the manifests that it has written"
+        )
+    }
+}
+
 /// Returns the next action. After the record has changed, the caller must ask again.
 pub fn decide(record: &Record, situation: &Situation) -> Action {
     let Some(uid) = &situation.uid else {
         return Action::List;
     };
+    if record.lock_out != situation.lock_out {
+        return Action::AwaitLockOut(describe_lock_out(&record.lock_out, &situation.lock_out));
+    }
     let is_adopted = *uid == record.uid;
     let lost = lost(record, situation, is_adopted);
     if !lost.is_empty() {
@@ -204,6 +230,21 @@ mod tests {
         situation.now += RECHECK_AFTER;
         list(&mut record, &situation, 1);
         write(&mut record, &situation, 2);
+    }
+
+    #[test]
+    fn secret_is_used_only_with_the_target_of_its_lock_out() {
+        let (mut record, mut situation) = backed_up();
+        let awaited = |record: &Record, situation: &Situation| match decide(record, situation) {
+            Action::AwaitLockOut(advice) => advice,
+            other => panic!("{other:?}"),
+        };
+        situation.lock_out = "after-lock-out-2".to_owned();
+        assert!(awaited(&record, &situation).contains("--resume"));
+        record.lock_out = "after-lock-out-3".to_owned();
+        assert!(awaited(&record, &situation).contains("does not end with after-lock-out-3"));
+        situation.lock_out.clone_from(&record.lock_out);
+        assert_eq!(decide(&record, &situation), Action::Rest);
     }
 
     #[test]

@@ -27,6 +27,9 @@ pub struct Record {
     pub listing: Option<Listing>,
     /// The id of the last completed restore that has been taken into account.
     pub restore: Option<String>,
+    /// The [folder of the lock-out](althing_types::backup::lock_out_folder) for which the secret was generated, if any.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub lock_out: String,
 }
 
 /// The description of one key backup.
@@ -113,6 +116,14 @@ impl Record {
             upload: None,
             listing: None,
             ..self.clone()
+        }
+    }
+
+    /// Returns the text of a new key for ledger backups, which names the record's lock-out. `random` is its secret part.
+    pub fn ledger_key(&self, random: &str) -> String {
+        match self.lock_out.as_str() {
+            "" => random.to_owned(),
+            folder => format!("{folder}:{random}"),
         }
     }
 

@@ -583,7 +583,7 @@ impl PlaceNodes for LocalEdge {
         if all.namespaces.get(namespace).and_then(declared).is_some() {
             if self.runner.is_dry_run {
                 // A dry run shows what happens once the backups have succeeded.
-                stored::BackupSecret::create(self.layout(), namespace)?;
+                stored::BackupSecret::create(self.layout(), namespace, &Default::default())?;
             } else {
                 // An unreadable file is reported with the key backups, and must not keep a node from being restarted.
                 let present = Archive::of(self.layout(), all, namespace);

@@ -599,7 +599,7 @@ impl Store {
         Ok(())
     }
 
-    /// Replaces an object even if it is immutable. The data of the backup Secret never changes, and it is protected from deletion.
+    /// Replaces an object even if it is immutable. The backup Secret is mutable, and protected from deletion.
     async fn update(&self, item: &Item) -> anyhow::Result<()> {
         if item.is_backup_secret() {
             return self.replace(item).await;

@@ -128,7 +128,9 @@ pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Cas
     let s3 = S3::start(&host)?;
     let endpoint = format!("http://{host}:{}", s3.port());
     let reader = Reader::of(&case)?;
+    // A kubelet keeps its copy of a Secret while any of its pods uses it, so a second node has backups too.
     let git = with_key_backups(&case, &reader, &manifests(4), &endpoint).await?;
+    let git = git.replacen("backup: {disabled: true}, ", "", 1);
     let _scene = Scene::from_text(&case, &git, 4, Options::default()).await?;
     let newest = async || {
         let consortium = case.get("consortium/trade").await?.context("the Consortium")?;
@@ -153,7 +155,10 @@ pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Cas
     let lock_out = "agency=$(kubectl get -n trade ledgernode node-0 -o jsonpath={.spec.agency})
         kubectl althing lock-out $agency --yes -n trade -f manifests";
     let said = reader.types(lock_out).await?;
-    ensure!(said.contains("New backups have been started"), "{said}");
+    ensure!(
+        said.contains("The old secret of the backups has been deleted"),
+        "{said}"
+    );
     case.eventually("a backup of a new origin", CONVERGED, || async {
         let name = newest().await?;
         ensure!(name.split('-').next() != old.split('-').next(), "{name}");
@@ -164,6 +169,13 @@ pub(crate) async fn intruders_backup_adds_no_key_and_new_backups_begin(case: Cas
         let commands = "kubectl althing backup now -n trade node-0\nkubectl althing backup verify -n trade node-0";
         let said = reader.types(commands).await?;
         ensure!(said.contains("is sound"), "{said}");
+        // The node refuses the old key at the new prefix, so backups there prove that it has the new one.
+        let listing = format!(
+            "curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {user}:{password} -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
+             '{endpoint}/{bucket}?prefix=consortium%2Fafter-lock-out-'"
+        );
+        let objects = reader.types(&listing).await?;
+        ensure!(objects.contains("/ledgers/"), "{objects}");
         Ok(())
     })
     .await

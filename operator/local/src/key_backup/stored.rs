@@ -37,10 +37,10 @@ impl BackupSecret {
         durable::read_json(&layout.backup_secret(namespace))
     }
 
-    /// Generates and stores the values, unless they exist.
-    pub(crate) fn create(layout: &Layout, namespace: &Namespace) -> Result<(), LocalError> {
+    /// Generates and stores the values, unless they exist. They belong to `record`.
+    pub(crate) fn create(layout: &Layout, namespace: &Namespace, record: &Record) -> Result<(), LocalError> {
         let secret = serde_json::json!(Self {
-            encryption_key: random_hex::<32>()?,
+            encryption_key: record.ledger_key(&random_hex::<32>()?),
             origin_secret: random_hex::<32>()?,
         });
         let path = layout.backup_secret(namespace);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy_primitives::{Keccak256, keccak256};
 use althing_crds::v1alpha1::ConsortiumBackup;
 use althing_key_backup::contents::{fingerprint, latest_recovery, user_key_secrets};
-use althing_key_backup::decide::Situation;
+use althing_key_backup::decide::{Situation, lock_out_of};
 use althing_key_backup::record::Contents;
 use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::manifest::NamespaceManifests;
@@ -111,6 +111,7 @@ pub(crate) fn situation(
         needed,
         suspect,
         target: keccak256(json!(spec.target).to_string()),
+        lock_out: lock_out_of(&spec.target),
         ..Situation::default()
     }
 }

@@ -187,6 +187,10 @@ impl Writer {
                 let text = describe_newer(&record, number, situation.is_restore_open);
                 return Ok(Effect::Settled(restore_required(text)));
             }
+            Action::AwaitLockOut(text) => {
+                let update = condition(ConditionStatus::False, Reason::KeyBackupFailed, text);
+                return Ok(Effect::Settled(update));
+            }
             Action::AwaitCompletion => {
                 let text = format!("no backup is written yet: {}", how_to_complete(Platform::Machine));
                 return Ok(Effect::Settled(restore_required(text)));
@@ -234,9 +238,10 @@ impl Writer {
                 }
             },
         }
+        record.lock_out.clone_from(&situation.lock_out);
         stored::store_record(layout, namespace, &record)?;
         if situation.uid.is_none() {
-            BackupSecret::create(layout, namespace)?;
+            BackupSecret::create(layout, namespace, &record)?;
         }
         Ok(Effect::Recorded)
     }

@@ -200,6 +200,10 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
             };
             return Ok(Step::Settled(required(text)));
         }
+        Action::AwaitLockOut(text) => {
+            let update = condition(ConditionStatus::False, Reason::KeyBackupFailed, text);
+            return Ok(Step::Settled(update));
+        }
         Action::AwaitCompletion => {
             let text = format!("no backup is written yet: {how_to_complete}");
             return Ok(Step::Settled(required(text)));

@@ -22,7 +22,7 @@ use crate::key_backup::contents::{fingerprints, genesis_title, saved_ledger_keys
 use crate::names;
 use crate::secrets::private_key;
 use althing_key_backup::contents::user_key_secrets;
-use althing_key_backup::decide::Situation;
+use althing_key_backup::decide::{Situation, lock_out_of};
 use althing_key_backup::encryption;
 use althing_key_backup::record::Record;
 
@@ -85,6 +85,7 @@ impl Survey {
             needed,
             suspect,
             target: crate::child::digest(&json!(spec.target)),
+            lock_out: lock_out_of(&spec.target),
             supersedes: secret.and_then(Item::superseded_backup),
             is_restore_open: restore.is_some_and(|it| !it.is_complete),
             completed_restore: restore.filter(|it| it.is_complete).map(|it| it.id.clone()),

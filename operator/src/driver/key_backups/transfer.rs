@@ -90,7 +90,10 @@ impl Transfer<'_> {
         record.note_listing(listing, situation.completed_restore.as_deref());
         match situation.uid {
             Some(_) => Box::pin(self.store(&record)).await,
-            None => Box::pin(self.create_secret(&record)).await,
+            None => {
+                record.lock_out.clone_from(&situation.lock_out);
+                Box::pin(self.create_secret(&record)).await
+            }
         }
     }
 
@@ -259,12 +262,10 @@ impl Transfer<'_> {
     }
 
     async fn create_secret(&self, record: &Record) -> anyhow::Result<Effect> {
-        let data = json!({KEY_FILE: random_entry()?, ORIGIN_FILE: random_entry()?});
-        let content = Map::from_iter([
-            ("type".to_owned(), json!("Opaque")),
-            ("immutable".to_owned(), json!(true)),
-            ("data".to_owned(), data),
-        ]);
+        let key = record.ledger_key(&random_hex()?);
+        let data = json!({KEY_FILE: STANDARD.encode(key), ORIGIN_FILE: STANDARD.encode(random_hex()?)});
+        // It is not immutable, because a kubelet would then keep giving its pods the Secret that a lock-out has deleted.
+        let content = Map::from_iter([("type".to_owned(), json!("Opaque")), ("data".to_owned(), data)]);
         let annotations = [(annotation::KEY_BACKUP.to_owned(), record.to_text())].into();
         let name = BACKUP_SECRET.to_owned();
         let secret = self
@@ -334,9 +335,9 @@ fn projection(name: String) -> VolumeProjection {
     }
 }
 
-/// Returns 64 random hex digits, encoded as an entry of a Secret.
-fn random_entry() -> anyhow::Result<String> {
+/// Returns 64 random hex digits.
+fn random_hex() -> anyhow::Result<String> {
     let mut bytes = [0_u8; 32];
     with_entropy(|fill| fill(&mut bytes))?;
-    Ok(STANDARD.encode(hex::encode(bytes)))
+    Ok(hex::encode(bytes))
 }
