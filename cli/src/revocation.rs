@@ -80,6 +80,11 @@ impl AgencyManifest {
         self.folder.get(object.kind(), object.name())
     }
 
+    /// Returns the path of the file that has `object`.
+    pub(crate) fn path_of(&self, object: &ObjectRef) -> anyhow::Result<PathBuf> {
+        Ok(self.dir.join(self.folder.file_of(object.kind(), object.name())?))
+    }
+
     /// Does the same as [`Self::change`] to any `object` of the folder.
     pub(crate) async fn change_object(
         &mut self,

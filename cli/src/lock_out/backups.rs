@@ -79,12 +79,13 @@ pub(super) async fn start(
             "{consortium} has another spec.backup.target in your folder than in the namespace"
         );
         let field = ["spec", "backup", "target", provider, "prefix"];
-        match manifest
+        let changed = manifest
             .change_object(backend, consortium, &[(&field, json!(prefix))])
-            .await
-        {
-            Ok(files) => report.written.extend(files),
-            Err(error) => failure = Some(error),
+            .await;
+        failure = changed.err();
+        // The file is written before it is applied, so it must be committed even after a failure.
+        if manifest.object(consortium)?["spec"]["backup"]["target"][provider]["prefix"] == prefix {
+            report.written.insert(manifest.path_of(consortium)?);
         }
         target = Target::of(&backend.applied().await?).context("spec.backup has disappeared")?;
         if target.prefix != prefix {
@@ -109,8 +110,9 @@ pub(super) async fn start(
         ));
     }
     report.next.push(
-        "A node makes NO backups until it has restarted with the new prefix, and a group that cannot spare a sealer needs a pause for \
-         that. Check the new backups, and note their origin (docs/guides/break-in.md)."
+        "A node makes no new backups until it has restarted with the new prefix, and a group that cannot spare a sealer needs a pause for \
+         that. Note the new origin, but keep the old one until `backup verify` has passed: until then, only the old backups have your \
+         ledgers (docs/guides/break-in.md)."
             .to_owned(),
     );
     Ok(failure.is_none())

@@ -163,7 +163,7 @@ async fn start(
         let unfinished = written.filter(|id| manifest.annotations.get(COMPLETED) != Some(id) || awaits_backups);
         unfinished.with_context(|| {
             format!(
-                "nothing was done, because the manifest of Agency {} has no unfinished lock-out. To start one, give --yes in place of --resume",
+                "nothing was done, because the manifest of Agency {} has no unfinished lock-out; doctor shows whether the operator still waits for something. To start another lock-out, give --yes in place of --resume",
                 manifest.name
             )
         })?

@@ -159,6 +159,15 @@ althing machine restore --identity backup.key --dry-run
     let steps = Page::read("guides/break-in.md").unwrap();
     let steps = steps.section("## Check the new backups").unwrap();
     run(&shell, &steps.blocks("sh").unwrap()[0]).await;
+
+    // Without a pause, the node keeps the old prefix while it gets the new key.
+    let script = r#"
+sed -i 's/local: {pauseUntil: [^}]*}, //' ours/group-1.yaml
+althing up -f ours
+refused 'Written, for Git: ours/consortium.yaml' althing lock-out mill --yes -f ours
+eventually '! althing backup now --full >said.txt 2>&1 && grep "let the node restart" said.txt'
+"#;
+    run(&shell, script).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -160,8 +160,8 @@ fn check_lock_out(key: &str, target: &str) -> anyhow::Result<()> {
     let (of_key, of_target) = (lock_out_folder(key), lock_out_folder(target));
     ensure!(
         of_key >= of_target,
-        "{KEY_FILE} is from before the lock-out that has started the backups in {target}, so it is not used; finish the lock-out with \
-         --resume, unless the operator is generating the new key already"
+        "{KEY_FILE} is from before the lock-out that has started the backups in {target}, so it is not used; the Consortium's \
+         condition KeysBackedUp says what the new key waits for"
     );
     ensure!(
         of_key == of_target,
